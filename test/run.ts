@@ -26,5 +26,5 @@ await runSuite(root, {
     process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
     return startBackgroundBuilds(root, files, report);
   },
-  share: (files, report) => startSharedMongo(root, files, report),
+  startSharedServers: (files, report) => startSharedMongo(root, files, report),
 });

@@ -19,7 +19,7 @@ const PYTHON_TEST = /^\s*(?:async )?def test/mu;
 export async function checkTestsRun(root: string, files: readonly string[]): Promise<string[]> {
   const modules = createModuleGraph(root);
   const selections = await Promise.all(SUITES.map((suite) => selectFiles(root, { suite, paths: [] })));
-  const loaded = new Set(modules.loadedBy([...selections.flat(), SHARED_PROCESS]));
+  const loaded = new Set(modules.listLoadedFiles([...selections.flat(), SHARED_PROCESS]));
 
   // The runner starts only TypeScript, so a test in another language needs a file nearby that names and starts it.
   const isStarted = (file: string) => {
@@ -28,20 +28,20 @@ export async function checkTestsRun(root: string, files: readonly string[]): Pro
     const isNearby = (loadedFile: string) => file.startsWith(`${path.posix.dirname(loadedFile)}/`);
     return [...loaded].some(
       (loadedFile) =>
-        isNearby(loadedFile) && quotes.some((quote) => modules.textOf(loadedFile).includes(quote)),
+        isNearby(loadedFile) && quotes.some((quote) => modules.getSource(loadedFile).includes(quote)),
     );
   };
 
   const findProblem = (file: string): string | undefined => {
     if (!SCRIPT.test(file)) {
       const isTest =
-        NAMED_LIKE_TEST.test(file) || (file.endsWith('.py') && PYTHON_TEST.test(modules.textOf(file)));
+        NAMED_LIKE_TEST.test(file) || (file.endsWith('.py') && PYTHON_TEST.test(modules.getSource(file)));
       if (!isTest || isStarted(file)) return undefined;
       return 'nothing runs these tests. Start them, by name, from a test file in this folder or above it.';
     }
     if (NAMED_LIKE_TEST.test(file))
       return `no script runs this file. Name it *.test.ts, and keep it under one of: ${TEST_FOLDERS.join(', ')}.`;
-    if (!DECLARES_TESTS.test(modules.textOf(file))) return undefined;
+    if (!DECLARES_TESTS.test(modules.getSource(file))) return undefined;
     return 'no test file imports these tests. Import them by a relative path, or name the file *.test.ts.';
   };
 

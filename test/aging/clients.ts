@@ -153,7 +153,7 @@ export async function readPillar(
     password: master.redisPassword,
   });
   const send = async () => {
-    const result = await bridge.ask({ minionId, pillarenv });
+    const result = await bridge.requestPillar({ minionId, pillarenv });
     if (!result.ok && ['unavailable', 'kms_unavailable', 'expired'].includes(result.error.code))
       assert.fail(result.error.message);
     return result;

@@ -56,12 +56,12 @@ export async function startInstallation(
     async passTime(ms: number): Promise<void> {
       const api = createApiClient(admin.url, admin.token);
       await waitFor('the generations to end', () => areGenerationsIdle(api), LONG_WAIT);
-      await host.passTime(ms);
+      await host.advanceTime(ms);
       await sleep(CLOCK_POLL_MS);
     },
     async restart(offMs = 0): Promise<void> {
       await stack[Symbol.asyncDispose]();
-      await host.passTime(offMs);
+      await host.advanceTime(offMs);
       stack = await launch();
     },
     /** Runs a command as the admin, who confirms whatever it asks. */

@@ -6,7 +6,11 @@ import { waitFor } from '../support/wait-for.ts';
 import { type AgingClients, CI_TOKEN, readPillar } from './clients.ts';
 import { DAY_MS, LONG_WAIT } from './installation.ts';
 
-type Advice = { name: string; says: RegExp; follow(clients: AgingClients, quoted: string): Promise<unknown> };
+type Advice = {
+  name: string;
+  pattern: RegExp;
+  follow(clients: AgingClients, quoted: string): Promise<unknown>;
+};
 
 /** A refresh's age comes from its file's time, which doesn't move, so every refresh looks overdue. */
 const IGNORED_FINDING = /^Pillar refreshes: .* dropped/u;
@@ -14,15 +18,15 @@ const IGNORED_FINDING = /^Pillar refreshes: .* dropped/u;
 const runQuoted: Advice['follow'] = ({ site }, command) => site.run(command);
 
 export const ADVICE: readonly Advice[] = [
-  { name: 'delete minions', says: /Delete retired minions with "colonnade ([^"]+)"/u, follow: runQuoted },
+  { name: 'delete minions', pattern: /Delete retired minions with "colonnade ([^"]+)"/u, follow: runQuoted },
   {
     name: 'delete an enrollment',
-    says: /If its host is retired, run "colonnade ([^"]+)"/u,
+    pattern: /If its host is retired, run "colonnade ([^"]+)"/u,
     follow: runQuoted,
   },
   {
     name: 'replace an API token',
-    says: /token (\S+) expires.*Create a new token for that user.*"colonnade token delete"/u,
+    pattern: /token (\S+) expires.*Create a new token for that user.*"colonnade token delete"/u,
     async follow(clients, id) {
       clients.ciToken = (await sendOk(clients.site.admin, 'POST /tokens', CI_TOKEN)).token;
       await clients.site.run(`token delete ${id}`);
@@ -30,7 +34,7 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     name: "replace the master's token",
-    says: /token (\S+) of the master lab expires.*"colonnade master token create", and revoke this one/u,
+    pattern: /token (\S+) of the master lab expires.*"colonnade master token create", and revoke this one/u,
     async follow({ site, master }, id) {
       master.token = String((await sendOk(site.admin, 'POST /masters/lab/tokens')).token);
       await site.run(`master token delete lab ${id}`);
@@ -38,7 +42,7 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     name: 'keep more audit files',
-    says: /Raise AUDIT_LOG_MAXBACKUP to (\d+)/u,
+    pattern: /Raise AUDIT_LOG_MAXBACKUP to (\d+)/u,
     async follow({ site }, files) {
       site.env.AUDIT_LOG_MAXBACKUP = files;
       await site.restart();
@@ -46,7 +50,7 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     name: 'wait for a day',
-    says: /deleted by age/u,
+    pattern: /deleted by age/u,
     async follow(clients) {
       await clients.site.passTime(1.05 * DAY_MS);
       await readPillar(clients, 'db');
@@ -61,17 +65,17 @@ export const ADVICE: readonly Advice[] = [
  */
 export async function followHealthAdvice(clients: AgingClients): Promise<string[]> {
   const { site } = clients;
-  const { report } = createHealthClient(site.admin.url, site.admin.token);
+  const { fetchReport } = createHealthClient(site.admin.url, site.admin.token);
   // A report reuses evidence for three seconds, which may date from before the clients' work.
   await site.passTime(3000);
   const followed: string[] = [];
   const findNext = async () => {
-    const { problems, warnings = [] } = await report();
+    const { problems, warnings = [] } = await fetchReport();
     const findings = [...problems.map(({ title, detail }) => `${title}. ${detail}`), ...warnings];
     const lines = findings.filter((line) => !IGNORED_FINDING.test(line));
     const text = lines.join('\n');
     const remainingAdvice = ADVICE.filter(({ name }) => !followed.includes(name));
-    const matches = lines.map((line) => remainingAdvice.find(({ says }) => says.test(line)));
+    const matches = lines.map((line) => remainingAdvice.find(({ pattern }) => pattern.test(line)));
     assert.ok(!matches.includes(undefined), text);
     return { advice: matches[0], text };
   };
@@ -79,7 +83,7 @@ export async function followHealthAdvice(clients: AgingClients): Promise<string[
     const description = `a clean report on day ${site.day()}, after the advice to [${followed.join(', ')}]`;
     const { advice, text } = await waitFor(description, findNext, { ...LONG_WAIT, everyMs: 500 });
     if (advice === undefined) return followed;
-    await advice.follow(clients, advice.says.exec(text)?.[1] ?? '');
+    await advice.follow(clients, advice.pattern.exec(text)?.[1] ?? '');
     followed.push(advice.name);
   }
 }

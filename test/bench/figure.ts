@@ -41,15 +41,15 @@ export function computeBaselineRatio({ ours, floor }: Pick<BenchRow, 'ours' | 'f
   return floor === undefined || floor.median === 0 ? undefined : ours.median / floor.median;
 }
 
-/** Adds a goal for the ratio of a row to its baseline. `called` is a label to print before the number. */
+/** Adds a goal for the ratio of a row to its baseline. `label` is a label to print before the number. */
 export function withRatioGoal(
   row: Omit<BenchRow, 'goal' | 'floor' | 'floorIs'> & { floor: Spread; floorIs: string },
-  goal: ({ atMost: number } | { atLeast: number }) & { called?: string },
+  goal: ({ atMost: number } | { atLeast: number }) & { label?: string },
 ): BenchRow {
   const ratio = computeBaselineRatio(row) ?? Number.NaN;
   const met = 'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast;
   const bound = 'atMost' in goal ? `≤ ${goal.atMost} ×` : `≥ ${goal.atLeast} ×`;
-  return { ...row, goal: { text: goal.called === undefined ? bound : `${goal.called}: ${bound}`, met } };
+  return { ...row, goal: { text: goal.label === undefined ? bound : `${goal.label}: ${bound}`, met } };
 }
 
 /**

@@ -33,18 +33,18 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   skip: await skipWithout('nats'),
 }, async () => {
   await using bus = await startRealBus({ cluster: true });
-  const api = await bus.as('pillar-api');
+  const api = await bus.connectAs('pillar-api');
   const publish = (id: string) =>
     api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: id, payload: Buffer.from(id) },
       startCall(WAIT.limitMs),
     );
   for (let i = 0; i < 20; i++) await publish(`before-${i}`);
-  const getStreamApi = async () => (await jetstreamManager(await bus.witness())).streams;
+  const getStreamApi = async () => (await jetstreamManager(await bus.connectObserver())).streams;
   const { config, cluster } = await (await getStreamApi()).info(AUDIT_STREAM);
   assert.equal(config.num_replicas, 3);
   const leader = cluster?.leader ?? '';
-  await bus.cluster?.named(leader).kill('SIGKILL');
+  await bus.cluster?.getServer(leader).kill('SIGKILL');
   // The leader change is invisible to callers.
   const message = { subject: auditSubject('pillar-api'), msgId: 'after', payload: Buffer.from('after') };
   await api.publishDurable(message, startCall(WAIT.limitMs));
@@ -57,15 +57,15 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   assert.equal(currentInfo.state.messages, 21);
   await using inspector = await connectInspector({
     servers: bus.cluster?.urls ?? '',
-    nkeySeed: bus.nkeySeedOf('operator'),
+    nkeySeed: bus.getNkeySeed('operator'),
     name: 'test',
     logger: console,
   });
   const isLeaderReportedBehind = async () =>
-    (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.join() === leader);
+    (await inspector.listStreams()).every(({ copies, behind }) => copies === 3 && behind.join() === leader);
   await waitFor('the operator to see which server is gone', isLeaderReportedBehind, WAIT);
   // Each consumer elects its own leader, and `status` queries the consumers too.
-  await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
+  await waitFor('the leaders of the consumers', () => inspector.listConsumers(), WAIT);
   // On a busy machine, a healthy server can miss a few heartbeats too.
   const isOnlyLeaderReported = async () => {
     const titles = checkReplicas('NATS server', (await api.survey()).streams).map(
@@ -77,7 +77,7 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   await waitFor('health to name that server alone', isOnlyLeaderReported, WAIT);
   await using home = await tempDir('status');
   const nkeyFile = path.join(home.path, 'operator.nk');
-  await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });
+  await writeFile(nkeyFile, bus.getNkeySeed('operator'), { mode: 0o600 });
   const env = { HOME: home.path, COLONNADE_NATS_URL: bus.cluster?.urls, COLONNADE_NATS_NKEY_FILE: nkeyFile };
   const isShownInStatus = () => {
     const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'status'], { env, encoding: 'utf8' });
@@ -94,11 +94,11 @@ test('streams and consumers scale from three replicas to one and back without lo
 }, async () => {
   // The cluster briefly keeps counting the space used by removed replicas.
   await using bus = await startRealBus({ cluster: true, auditWebhook: true, maxFileBytes: 256 * 1024 ** 2 });
-  const api = await bus.as('pillar-api');
+  const api = await bus.connectAs('pillar-api');
   const message = { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('kept') };
   await api.publishDurable(message, startCall(WAIT.limitMs));
-  const provisioner = await bus.as('provisioner');
-  const manager = await jetstreamManager(await bus.witness());
+  const provisioner = await bus.connectAs('provisioner');
+  const manager = await jetstreamManager(await bus.connectObserver());
   // Earlier releases created consumers with their own replica count.
   for (const { stream, durable } of CONSUMERS)
     await waitFor(durable, () => manager.consumers.update(stream, durable, { num_replicas: 3 }), WAIT);
@@ -129,7 +129,7 @@ test('when two writers create the same entry, one succeeds and the other is told
   skip: await skipWithout('nats'),
 }, async () => {
   await using bus = await startRealBus({ cluster: true });
-  const writers = [await bus.as('pillar-api'), await bus.as('pillar-api')];
+  const writers = [await bus.connectAs('pillar-api'), await bus.connectAs('pillar-api')];
   for (let i = 0; i < 200; i++) {
     const put = (writer: (typeof writers)[number]) =>
       writer.putEntry(taskStateSubject(`task-${i}`), Buffer.from('{}'), { ifAbsent: true });

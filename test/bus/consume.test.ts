@@ -23,8 +23,8 @@ describe('a durable consumer', () => {
   let sink: Bus;
   before(async () => {
     bus = await startRealBus({ auditWebhook: true });
-    api = await bus.as('pillar-api');
-    sink = await bus.as('audit-sink');
+    api = await bus.connectAs('pillar-api');
+    sink = await bus.connectAs('audit-sink');
   });
   after(() => bus[Symbol.asyncDispose]());
 
@@ -76,7 +76,7 @@ describe('a durable consumer', () => {
   beforeEach(async () => {
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
       await consumeDuring(consumer, ackAll, async () => {
-        await waitFor('nothing waiting', async () => (await sink.consumerState(consumer)).waiting === 0);
+        await waitFor('nothing waiting', async () => (await sink.readConsumerState(consumer)).waiting === 0);
       });
     }
   });
@@ -91,7 +91,7 @@ describe('a durable consumer', () => {
       assert.deepEqual(batches.flat(), texts);
       assert.ok(batches.every((batch) => batch.length <= 10));
     }
-    const { stream, waiting } = await sink.consumerState(auditFileConsumer);
+    const { stream, waiting } = await sink.readConsumerState(auditFileConsumer);
     assert.deepEqual([waiting, stream.bytes], [0, 0]);
   });
 
@@ -107,7 +107,7 @@ describe('a durable consumer', () => {
         return batch.map(() => DONE);
       },
       async () => {
-        await waitFor('both', async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0);
+        await waitFor('both', async () => (await sink.readConsumerState(auditWebhookConsumer)).waiting === 0);
       },
       { onFailure: (error, attempt) => alerts.push([error.code, attempt]) },
     );
@@ -134,7 +134,7 @@ describe('a durable consumer', () => {
       async () => {
         await waitFor(
           'nothing left',
-          async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0,
+          async () => (await sink.readConsumerState(auditWebhookConsumer)).waiting === 0,
         );
       },
     );
@@ -157,7 +157,7 @@ describe('a durable consumer', () => {
       async () => {
         await waitFor(
           'nothing left',
-          async () => (await sink.consumerState(auditFileConsumer)).waiting === 0,
+          async () => (await sink.readConsumerState(auditFileConsumer)).waiting === 0,
         );
       },
     );
@@ -171,7 +171,7 @@ describe('a durable consumer', () => {
   test('a batch that takes longer than the ack wait is not delivered twice', async () => {
     // Long enough that a stalled machine cannot miss every heartbeat within one ack wait.
     const slowAckConsumer = { ...auditFileConsumer, ackWaitMs: 6000 };
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     await manager.consumers.update(slowAckConsumer.stream, slowAckConsumer.durable, {
       ack_wait: slowAckConsumer.ackWaitMs * 1e6,
     });
@@ -185,7 +185,7 @@ describe('a durable consumer', () => {
       async (received) => {
         // The server briefly counts a message as pending after confirming its acknowledgment.
         await waitFor('the batch', () => received.length > 0);
-        await waitFor('it', async () => (await sink.consumerState(auditFileConsumer)).waiting === 0);
+        await waitFor('it', async () => (await sink.readConsumerState(auditFileConsumer)).waiting === 0);
       },
     );
     assert.deepEqual(batches, [['slow']]);
@@ -251,7 +251,7 @@ describe('a durable consumer', () => {
 
   test('a message sent to the last pull of a stopping reader goes to the next reader', async () => {
     await disableRedelivery(bus, auditWebhookConsumer);
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     const { stream, durable } = auditWebhookConsumer;
     await publish('on its way');
     const stop = new AbortController();
@@ -295,7 +295,7 @@ describe('a durable consumer', () => {
   test('a missing confirmation does not lose the batches after it', async () => {
     const texts = Array.from({ length: 40 }, (_, i) => `kept-${i}`);
     await publish(...texts);
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     let stopped = false;
     let alerts = 0;
     await consumeDuring(
@@ -316,7 +316,7 @@ describe('a durable consumer', () => {
         await waitFor('all', () => texts.every((text) => received.flat().includes(text)), {
           limitMs: 25_000,
         });
-        const isDrained = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
+        const isDrained = async () => (await sink.readConsumerState(auditWebhookConsumer)).waiting === 0;
         await waitFor('nothing left', isDrained, { limitMs: 25_000 });
       },
       {
@@ -329,7 +329,7 @@ describe('a durable consumer', () => {
 
   test('handles only one more batch while waiting for a confirmation', async () => {
     await publish(...Array.from({ length: 40 }, (_, i) => `ahead-${i}`));
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     const countAckPending = async () =>
       (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
     let handled = 0;
@@ -353,7 +353,7 @@ describe('a durable consumer', () => {
           await bus.nats.kill('SIGCONT');
         }
         assert.equal(handledAtAlert, 2);
-        const isDrained = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
+        const isDrained = async () => (await sink.readConsumerState(auditWebhookConsumer)).waiting === 0;
         await waitFor('nothing left', isDrained, { limitMs: 25_000 });
       },
       {
@@ -365,20 +365,20 @@ describe('a durable consumer', () => {
   });
 
   test('a consumer that does not exist yet is reported as not found', async () => {
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     const { stream, durable } = auditWebhookConsumer;
     await manager.consumers.delete(stream, durable);
-    await assert.rejects(sink.consumerState(auditWebhookConsumer), { code: 'not_found' });
+    await assert.rejects(sink.readConsumerState(auditWebhookConsumer), { code: 'not_found' });
     const sizes = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
-    await (await bus.as('provisioner')).provisionStreams({ ...sizes, auditWebhook: true });
-    assert.equal((await sink.consumerState(auditWebhookConsumer)).waiting, 0);
+    await (await bus.connectAs('provisioner')).provisionStreams({ ...sizes, auditWebhook: true });
+    assert.equal((await sink.readConsumerState(auditWebhookConsumer)).waiting, 0);
   });
 
   test('a reader cannot reach an API or an endpoint by naming it as the reply subject', async () => {
     // The server uses its own permissions to deliver to whatever subject a pull request names, and NATS cannot restrict
     // that.
     let handled = 0;
-    const kms = await bus.as('crypto-kms');
+    const kms = await bus.connectAs('crypto-kms');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test' }, [
       {
         endpoint: kmsMac,
@@ -388,7 +388,7 @@ describe('a durable consumer', () => {
         },
       },
     ]);
-    const manager = await jetstreamManager(await bus.witness());
+    const manager = await jetstreamManager(await bus.connectObserver());
     const readStreamSizes = async () =>
       Promise.all(
         [AUDIT_STREAM, EVENTS_STREAM].map(
@@ -396,7 +396,7 @@ describe('a durable consumer', () => {
         ),
       );
     const before = await readStreamSizes();
-    const thief = await bus.raw('audit-sink');
+    const thief = await bus.connectRaw('audit-sink');
     const { stream, durable } = auditWebhookConsumer;
     for (const reply of [
       `$JS.API.STREAM.PURGE.${EVENTS_STREAM}`,
@@ -418,7 +418,7 @@ describe('a durable consumer', () => {
 test('the reader of a missing consumer is told how to create it', async () => {
   // The webhook consumer is created only when a webhook is configured.
   await using bus = await startRealBus({ auditWebhook: false });
-  const sink = await bus.as('audit-sink');
+  const sink = await bus.connectAs('audit-sink');
   const stop = new AbortController();
   const { promise, resolve } = Promise.withResolvers<string>();
   const done = sink.consume(

@@ -12,8 +12,8 @@ const EXCHANGE_OPTIONS = {
   replicas: 1,
   attemptsS: [60, 60],
   logger: { info() {}, warn() {}, error() {} },
-  admit: async (service: string) => ({ service, enrolment: 'host' }),
-  take: ({ accept }: Publication) => accept({ seq: 1, duplicate: false }),
+  authenticate: async (service: string) => ({ service, enrolment: 'host' }),
+  onPublication: ({ accept }: Publication) => accept({ seq: 1, duplicate: false }),
   fitness: undefined,
 };
 
@@ -87,14 +87,14 @@ test('a pillar-api that stands down takes no logins or publications until it ret
     ...EXCHANGE_OPTIONS,
     servers: nats.url,
     key,
-    fitness: { standsDown: () => standsDown, nextChange: () => change.signal },
-    async admit(service) {
+    fitness: { isStandingDown: () => standsDown, nextChange: () => change.signal },
+    async authenticate(service) {
       handledCounts.logins += 1;
-      return await EXCHANGE_OPTIONS.admit(service);
+      return await EXCHANGE_OPTIONS.authenticate(service);
     },
-    take(publication) {
+    onPublication(publication) {
       handledCounts.events += 1;
-      EXCHANGE_OPTIONS.take(publication);
+      EXCHANGE_OPTIONS.onPublication(publication);
     },
   });
   async function toggle(): Promise<void> {

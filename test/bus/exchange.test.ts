@@ -25,8 +25,9 @@ const exchange = resources.use(
     replicas: 1,
     attemptsS: [60, 60],
     logger: { info() {}, warn() {}, error() {} },
-    admit: async (service, password) => (password === 'right' ? { service, enrolment: 'host' } : undefined),
-    take() {},
+    authenticate: async (service, password) =>
+      password === 'right' ? { service, enrolment: 'host' } : undefined,
+    onPublication() {},
     fitness: undefined,
   }),
 );
@@ -140,7 +141,7 @@ test('a login without a known key is refused', async () => {
 });
 
 test('copying a page again after a crash adds only its new events, in order', async () => {
-  const inbox = exchange.inboxOf('copied');
+  const inbox = exchange.getInbox('copied');
   await inbox.prepare('first');
   const ids = Array.from({ length: 60 }, (_, index) => `e${index}`);
   const events = ids.map((id) => ({ id, payload: id }));
@@ -157,7 +158,7 @@ test('copying a page again after a crash adds only its new events, in order', as
 });
 
 test('a plain nak waits for the backoff of its attempt, and a nak with a delay waits for that delay', async () => {
-  const inbox = exchange.inboxOf('naks');
+  const inbox = exchange.getInbox('naks');
   await inbox.prepare('first');
   await inbox.put(['plain', 'delayed'].map((id) => ({ id, payload: id })));
   const nats = await open({ ...buildExternalUser('naks').login, inboxPrefix: '_INBOX.naks' });
@@ -169,11 +170,11 @@ test('a plain nak waits for the backoff of its attempt, and a nak with a delay w
   assert.deepEqual([redelivery?.string(), redelivery?.info.deliveryCount], ['delayed', 2]);
   assert.deepEqual(await inbox.take(10, 0), []);
   await redelivery?.ackAck();
-  await waitFor('one event to be left', async () => (await inbox.readFill()).events === 1);
+  await waitFor('one event to be left', async () => (await inbox.readUsage()).events === 1);
 });
 
 test('a position is refused if another process has stored one since it was read', async () => {
-  const inbox = exchange.inboxOf('fenced');
+  const inbox = exchange.getInbox('fenced');
   await inbox.prepare('first');
   for (const text of ['the first position', 'a later one']) {
     const [stale, current] = [await inbox.openPosition(), await inbox.openPosition()];
@@ -185,7 +186,7 @@ test('a position is refused if another process has stored one since it was read'
 });
 
 test('an event that is on its way when a pull is canceled goes to the next pull', async () => {
-  const inbox = exchange.inboxOf('canceled');
+  const inbox = exchange.getInbox('canceled');
   await inbox.prepare('first');
   await inbox.put([{ id: 'one', payload: '{}' }]);
   const cancel = new AbortController();
@@ -197,9 +198,9 @@ test('an event that is on its way when a pull is canceled goes to the next pull'
 
 test('a listener hears when its own inbox is deleted', async () => {
   const notifications = new Set<string>();
-  const inbox = exchange.inboxOf('watched');
+  const inbox = exchange.getInbox('watched');
   await inbox.prepare('first');
-  using _other = exchange.inboxOf('other').watch(() => notifications.add('other'));
+  using _other = exchange.getInbox('other').watch(() => notifications.add('other'));
   using _own = inbox.watch((notification) => notifications.add(notification));
   await inbox.delete();
   await waitFor('the advisory', () => notifications.size > 0);

@@ -126,14 +126,14 @@ test("another application's stream on the exchange is not listed, replaced or de
     replicas: 1,
     attemptsS: [60],
     logger: { info() {}, warn() {}, error() {} },
-    admit: async () => undefined,
-    take() {},
+    authenticate: async () => undefined,
+    onPublication() {},
     fitness: undefined,
   });
-  await exchange.inboxOf('shop').prepare('first');
+  await exchange.getInbox('shop').prepare('first');
   assert.deepEqual(await exchange.listInboxes(), ['shop']);
   const conflict = { code: 'conflict', message: /INBOX_mail belongs to another application/u };
-  await assert.rejects(exchange.inboxOf('mail').prepare('first'), conflict);
-  await assert.rejects(exchange.inboxOf('mail').delete(), conflict);
+  await assert.rejects(exchange.getInbox('mail').prepare('first'), conflict);
+  await assert.rejects(exchange.getInbox('mail').delete(), conflict);
   assert.deepEqual((await streams.info('INBOX_mail')).config, config);
 });

@@ -85,7 +85,7 @@ describe('NATS permissions', () => {
 
   for (const user of BUS_USERS) {
     test(`${user} can publish only to permitted subjects`, async () => {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       const allowed = getBusPermissions(user).publish;
       for (const subject of DANGEROUS_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
@@ -98,7 +98,7 @@ describe('NATS permissions', () => {
     });
 
     test(`${user} can subscribe only to permitted subjects`, async () => {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       const allowed = getBusPermissions(user).subscribe.filter((permission) => !permission.includes(' '));
       for (const subject of EAVESDROP_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
@@ -112,7 +112,7 @@ describe('NATS permissions', () => {
   }
 
   test('an endpoint can be served only in the queue group of its service', async () => {
-    const connection = await bus.raw('crypto-kms');
+    const connection = await bus.connectRaw('crypto-kms');
     const subject = 'colonnade.kms.v1.seal.api';
     assert.equal(
       await isRefused(connection, (client) => void client.subscribe(subject, { callback: () => {} })),
@@ -139,7 +139,7 @@ describe('NATS permissions', () => {
 
   test('only the provisioner can create or change a stream', async () => {
     for (const user of BUS_USERS.filter((candidate) => candidate !== 'provisioner')) {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 500 });
       await assert.rejects(manager.streams.add({ name: 'OTHER', subjects: ['other.>'] }), user);
       await assert.rejects(manager.streams.purge(AUDIT_STREAM), user);
@@ -149,7 +149,7 @@ describe('NATS permissions', () => {
 
   test('every service can publish its own audit records', async () => {
     for (const user of ['pillar-api', 'pillar-merger', 'crypto-kms', 'audit-sink', 'hook-runner'] as const) {
-      const client = await bus.as(user);
+      const client = await bus.connectAs(user);
       const ack = await client.publishDurable(
         { subject: auditSubject(user), msgId: `rights-${user}`, payload: Buffer.from('{}') },
         startCall(30_000),
@@ -160,7 +160,7 @@ describe('NATS permissions', () => {
 
   test('only the provisioner can create consumers, and it can delete only optional ones', async () => {
     for (const user of BUS_USERS) {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       const allowed = getBusPermissions(user).publish;
       for (const subject of CONSUMER_CHANGES) {
         const expected = !allowed.includes(subject);

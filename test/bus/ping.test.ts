@@ -9,7 +9,7 @@ let api: Bus;
 
 before(async () => {
   bus = await startRealBus();
-  api = await bus.as('pillar-api');
+  api = await bus.connectAs('pillar-api');
 });
 after(() => bus[Symbol.asyncDispose]());
 
@@ -35,7 +35,7 @@ test('a server that hangs behind an open connection does not answer a ping', asy
 
 test('connecting distinguishes between a server that hangs, one that refuses the login, and no server', async () => {
   const logger = { info: () => {}, warn: () => {}, error: () => {} };
-  const seeds = { right: bus.nkeySeedOf('operator'), wrong: createUserNkey().seed };
+  const seeds = { right: bus.getNkeySeed('operator'), wrong: createUserNkey().seed };
   const connect = (seedKind: keyof typeof seeds, servers = bus.nats.url) =>
     connectInspector({ servers, nkeySeed: seeds[seedKind], name: 'test', logger });
   await assert.rejects(connect('wrong'), { message: /does not accept user operator: / });

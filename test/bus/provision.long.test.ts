@@ -29,13 +29,13 @@ describe('provision.ts streams', () => {
   let manager: JetStreamManager;
   before(async () => {
     bus = await startRealBus({ auditWebhook: true });
-    manager = await jetstreamManager(await bus.witness());
+    manager = await jetstreamManager(await bus.connectObserver());
   });
   after(() => bus[Symbol.asyncDispose]());
 
   const provision = (options: readonly string[], settings: Record<string, string> = {}) => {
     const { promise, resolve } = Promise.withResolvers<Outcome>();
-    const env = { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('provisioner'), ...settings };
+    const env = { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.getNkeySeed('provisioner'), ...settings };
     execFile(
       process.execPath,
       [getProgramPath('provision'), 'streams', ...options],
@@ -85,7 +85,7 @@ describe('provision.ts streams', () => {
   });
 
   test('removing a reader records the messages that it never received', async () => {
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     for (const msgId of ['one', 'two']) {
       const message = { subject: auditSubject('pillar-api'), msgId, payload: Buffer.from(msgId) };
       await api.publishDurable(message, startCall(5000));

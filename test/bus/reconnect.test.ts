@@ -49,7 +49,7 @@ test('a permanently closed connection is reported, unless the close was expected
     };
   };
   const expected = await open();
-  expected.watch.expectEnd();
+  expected.watch.expectClose();
   await expected.connection.close();
   assert.equal(closeErrors.length, 0);
   const other = await open();

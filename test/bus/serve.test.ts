@@ -32,9 +32,9 @@ describe('a service on the bus', () => {
 
   before(async () => {
     bus = await startRealBus();
-    kms = await bus.as('crypto-kms');
-    api = await bus.as('pillar-api');
-    attacker = await bus.raw('pillar-api');
+    kms = await bus.connectAs('crypto-kms');
+    api = await bus.connectAs('pillar-api');
+    attacker = await bus.connectRaw('pillar-api');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test', maxInFlight: 20 }, [
       createRoute(kmsMac, async ({ sha256_hex }) => {
         handled += 1;
@@ -58,7 +58,7 @@ describe('a service on the bus', () => {
   });
 
   test('a request waits for a hook-runner that takes over, and arrives once', async () => {
-    const runner = await bus.as('hook-runner');
+    const runner = await bus.connectAs('hook-runner');
     const waiting = api.request(hooksGenerate, { all: true }, startCall(30_000));
     // NATS responds in order, so by now it has rejected the first request too.
     await assert.rejects(api.request(hooksGenerate, { all: false }, startCall(1000)), {
@@ -158,7 +158,7 @@ describe('a service on the bus', () => {
 
   test('a request with no time left is not sent, and one with no responder fails immediately', async () => {
     await assert.rejects(api.request(kmsMac, { sha256_hex: HEX }, startCall(0)), { code: 'unavailable' });
-    const merger = await bus.as('pillar-merger');
+    const merger = await bus.connectAs('pillar-merger');
     await assert.rejects(
       api.request(mergerExplain, { master: 'm1', minion_id: 'a', pillarenv: 'base' }, startCall(5000)),
       { code: 'unavailable', message: /no service answers/u },
@@ -191,7 +191,7 @@ describe('a service on the bus', () => {
   });
 
   test('a malformed response is blamed on the service, not the caller', async () => {
-    const merger = await bus.raw('pillar-merger');
+    const merger = await bus.connectRaw('pillar-merger');
     let payload = '';
     const subscription = merger.subscribe(mergerExplain.subject, {
       queue: 'pillar-merger',
@@ -209,14 +209,14 @@ describe('a service on the bus', () => {
   });
 
   test("a reply subject that is not a caller's inbox is dropped, including one that would purge a stream", async () => {
-    const provisioner = await bus.raw('provisioner');
+    const provisioner = await bus.connectRaw('provisioner');
     const manager = await jetstreamManager(provisioner, { checkAPI: false });
     await api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('{}') },
       startCall(LONG_TIMEOUT_MS),
     );
     const before = (await manager.streams.info('AUDIT')).state;
-    const operator = await bus.raw('operator');
+    const operator = await bus.connectRaw('operator');
     for (const reply of [
       '$JS.API.STREAM.PURGE.AUDIT',
       auditSubject('crypto-kms'),
@@ -237,7 +237,7 @@ describe('a service on the bus', () => {
   });
 
   test('the operator sees the service through PING, INFO and STATS', async () => {
-    const operator = await bus.raw('operator');
+    const operator = await bus.connectRaw('operator');
     for (const verb of ['PING', 'INFO', 'STATS']) {
       const reply: Msg = await operator.request(`$SRV.${verb}.crypto-kms`, '', { timeout: LONG_TIMEOUT_MS });
       assert.equal(reply.json<{ name: string }>().name, 'crypto-kms');

@@ -15,7 +15,7 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const { url: servers } = resources.use(await startTestNats({ configText: renderExchangeAccounts(key) }));
 const logger = { info() {}, warn() {}, error() {} };
-const noClients = { admit: async () => undefined, take: undefined, fitness: undefined };
+const noClients = { authenticate: async () => undefined, onPublication: undefined, fitness: undefined };
 const exchange = resources.use(
   await connectExchange({ servers, key, replicas: 1, attemptsS: [600], logger, ...noClients }),
 );
@@ -32,28 +32,28 @@ function serve(service: string, id: string, round: JobRound) {
     key,
     webhookOrigins: [webhook],
     store: { getService: async () => ({ id: service, subscription: '{"id":"current"}' }) },
-    scan: { scanned() {}, listen: () => new DisposableStack() },
-    telemetry: { serving() {}, failed: assert.ifError },
+    scan: { getScanned() {}, listen: () => new DisposableStack() },
+    telemetry: { initSubscriber() {}, failed: assert.ifError },
   };
   return serveSubscriber(deps as unknown as Parameters<typeof serveSubscriber>[0], subscriber, round);
 }
 
 test("the job of a deleted subscription leaves its successor's inbox alone", async () => {
-  const inbox = exchange.inboxOf('renewed');
+  const inbox = exchange.getInbox('renewed');
   await inbox.prepare('current');
-  const before = await inbox.readFill();
+  const before = await inbox.readUsage();
   await serve('renewed', 'deleted', { signal: AbortSignal.timeout(1000), checkLease() {} });
-  assert.deepEqual(await inbox.readFill(), before);
+  assert.deepEqual(await inbox.readUsage(), before);
 });
 
 test("a process that has lost its lease does not overwrite the webhook's state as it stops", async (t) => {
-  const inbox = exchange.inboxOf('thawed');
+  const inbox = exchange.getInbox('thawed');
   await inbox.prepare('current');
   const leaseLost = new AbortController();
   t.after(() => leaseLost.abort());
   const { signal } = leaseLost;
   let lateWrites = 0;
-  t.mock.method(exchange, 'inboxOf', () => ({
+  t.mock.method(exchange, 'getInbox', () => ({
     ...inbox,
     writeWebhookState(text: string) {
       if (signal.aborted) lateWrites += 1;
@@ -64,7 +64,7 @@ test("a process that has lost its lease does not overwrite the webhook's state a
   // Only the first success is stored at once.
   for (const id of ['first', 'second']) {
     await inbox.put([{ id, payload: JSON.stringify({ id }) }]);
-    await waitFor('the acknowledgment', async () => (await inbox.readFill()).events === 0);
+    await waitFor('the acknowledgment', async () => (await inbox.readUsage()).events === 0);
     await waitFor('the state', () => inbox.readWebhookState());
   }
   leaseLost.abort();

@@ -186,7 +186,7 @@ describe('a stolen nkey', () => {
       isRefused(connection, (client) => client.publish(subject, '{}')).then((refused) => !refused);
 
     test(`of ${user} can call only the documented endpoints`, async () => {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       for (const { subject } of ENDPOINTS) {
         const name = subject.replace(/^colonnade\.([a-z-]+)\.v1/u, '$1');
         assert.equal(
@@ -205,7 +205,7 @@ describe('a stolen nkey', () => {
     });
 
     test(`of ${user} has only the documented access to streams`, async () => {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       for (const [action, subject] of Object.entries(ACTION_SUBJECTS))
         assert.equal(await canPublish(connection, subject), streams.includes(action), action);
       for (const action of streams) assert.ok(action in ACTION_SUBJECTS, action);
@@ -220,7 +220,7 @@ describe('a stolen nkey', () => {
     });
 
     test(`of ${user} cannot write records, subscribe or respond as another user`, async () => {
-      const connection = await bus.raw(user);
+      const connection = await bus.connectRaw(user);
       for (const other of BUS_USERS) {
         const isOwn = other === user;
         assert.equal(

@@ -20,7 +20,7 @@ describe('a stolen provisioner nkey', () => {
   const intercepted: string[] = [];
   before(async () => {
     bus = await startRealBus({ auditWebhook: true });
-    const thief = await bus.raw('provisioner');
+    const thief = await bus.connectRaw('provisioner');
     manager = await jetstreamManager(thief, { checkAPI: false });
     const callback = (_: unknown, { data }: { data: Uint8Array }) =>
       void intercepted.push(Buffer.from(data).toString());
@@ -29,7 +29,7 @@ describe('a stolen provisioner nkey', () => {
   after(() => bus[Symbol.asyncDispose]());
 
   const publish = async (user: 'pillar-api', subject: string, text: string) => {
-    const connection = await bus.raw(user);
+    const connection = await bus.connectRaw(user);
     connection.publish(subject, text);
     await connection.flush();
   };
@@ -71,7 +71,7 @@ describe('a stolen provisioner nkey', () => {
   });
 
   test('cannot call a service, publish, or purge or delete a stream', async () => {
-    const raw = await bus.raw('provisioner');
+    const raw = await bus.connectRaw('provisioner');
     await assert.rejects(raw.request(kmsSeal.subject, SEAL_REQUEST, { timeout: 500 }));
     for (const stream of [AUDIT_STREAM, EVENTS_STREAM]) {
       await assert.rejects(manager.streams.purge(stream));

@@ -71,7 +71,7 @@ describe('a stolen nkey of a service', () => {
   for (const [user, { subject }, caller, request, leakedText] of IMPERSONATION_CASES) {
     test(`of ${user} can serve ${subject} in its place and read the request from ${caller}`, async () => {
       const intercepted: string[] = [];
-      const thief = await bus.raw(user);
+      const thief = await bus.connectRaw(user);
       const forgedReply = JSON.stringify({ a: 'lie' });
       const subscription = thief.subscribe(subject, {
         queue: user,
@@ -81,7 +81,7 @@ describe('a stolen nkey of a service', () => {
         },
       });
       await thief.flush();
-      const callerConnection = await bus.raw(caller);
+      const callerConnection = await bus.connectRaw(caller);
       const reply = await callerConnection.request(subject, JSON.stringify(request), { timeout: 30_000 });
       assert.equal(Buffer.from(reply.data).toString(), forgedReply);
       assert.ok(intercepted.join().includes(leakedText));
@@ -93,12 +93,12 @@ describe('a stolen nkey of a service', () => {
 
   test('of crypto-kms can also read the values that our own client sends for encryption', async () => {
     const intercepted: string[] = [];
-    const thief = await bus.raw('crypto-kms');
+    const thief = await bus.connectRaw('crypto-kms');
     const callback = (_: unknown, { data }: { data: Uint8Array }) =>
       void intercepted.push(Buffer.from(data).toString());
     thief.subscribe(kmsSeal.subject, { queue: 'crypto-kms', callback });
     await thief.flush();
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     const message = { items: [{ context, value: 'battery staple' }] };
     await assert.rejects(api.request(kmsSeal, message, startCall(300)), { code: 'unavailable' });
     await waitFor('the value', () => intercepted.join().includes('battery staple'));

@@ -27,20 +27,20 @@ describe('the streams', () => {
   });
   after(() => bus[Symbol.asyncDispose]());
 
-  const getManager = async () => jetstreamManager(await bus.witness());
+  const getManager = async () => jetstreamManager(await bus.connectObserver());
   const publish = async (id: string) => {
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     await api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: id, payload: Buffer.from(id) },
       startCall(30_000),
     );
   };
   const provision = async (auditWebhook: boolean) =>
-    (await bus.as('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
+    (await bus.connectAs('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
   /** Returns a provisioner connection on which requests that match `pattern` fail with `message`. */
   const createFailingConnection = async (pattern: RegExp, message: string) => {
     const asked: string[] = [];
-    const connection = new Proxy(await bus.raw('provisioner'), {
+    const connection = new Proxy(await bus.connectRaw('provisioner'), {
       get(target, property) {
         const member: unknown = Reflect.get(target, property, target);
         if (typeof member !== 'function') return member;
@@ -84,7 +84,7 @@ describe('the streams', () => {
     const manager = await getManager();
     const { config } = await manager.streams.info(AUDIT_ANCHOR_STREAM);
     assert.deepEqual([config.discard, config.deny_purge, config.deny_delete], ['old', true, true]);
-    const thief = await bus.raw('audit-sink');
+    const thief = await bus.connectRaw('audit-sink');
     const publishAnchor = (text: string) => thief.publish(auditAnchorSubject('file'), text);
     publishAnchor('the true one');
     await thief.flush();
@@ -112,7 +112,7 @@ describe('the streams', () => {
     await provision(false);
     const seen: string[] = [];
     const stop = new AbortController();
-    const sink = await bus.as('audit-sink');
+    const sink = await bus.connectAs('audit-sink');
     const reading = sink.consume(
       auditFileConsumer,
       {
@@ -143,7 +143,7 @@ describe('the streams', () => {
   });
 
   test('the reader of the second log is removed only when it is explicitly turned off', async () => {
-    const provisioner = await bus.as('provisioner');
+    const provisioner = await bus.connectAs('provisioner');
     await provisioner.provisionStreams({ auditCopy: true });
     await provisioner.provisionStreams({});
     assert.deepEqual((await listConsumers()).sort(), ['copy', 'file']);
@@ -152,7 +152,7 @@ describe('the streams', () => {
   });
 
   test('publishing waits for a stream that is not available yet', async () => {
-    const sink = await bus.as('audit-sink');
+    const sink = await bus.connectAs('audit-sink');
     await (await getManager()).streams.delete(AUDIT_ANCHOR_STREAM);
     const message = { subject: auditAnchorSubject('file'), msgId: 'early', payload: Buffer.from('{}') };
     const [{ seq }] = await Promise.all([sink.publishDurable(message, startCall(30_000)), provision(false)]);

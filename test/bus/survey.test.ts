@@ -38,7 +38,7 @@ test("health and status work while NATS still has the previous release's permiss
   await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB });
   await using api = await connectBus({ ...login('pillar-api'), user: 'pillar-api' });
   await using inspector = await connectInspector(login('operator'));
-  const [survey, readers] = await Promise.all([api.survey(), inspector.consumers()]);
+  const [survey, readers] = await Promise.all([api.survey(), inspector.listConsumers()]);
   assert.deepEqual(survey.vitals, []);
   for (const consumers of [survey.consumers, readers])
     assert.ok(consumers.some(({ name }) => name === 'file'));
@@ -74,7 +74,7 @@ test('a process that stands down leaves its queue group but is still listed, and
     previousChange.abort();
     await waitFor('the server to know', () => kms.ping().then(() => true));
   };
-  const fitness = { standsDown: () => standsDown, nextChange: () => change.signal };
+  const fitness = { isStandingDown: () => standsDown, nextChange: () => change.signal };
   const hex = 'a'.repeat(64);
   await using _served = await kms.serve(
     { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },

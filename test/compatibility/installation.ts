@@ -38,7 +38,7 @@ export async function startInstallation(
   const dir = resources.use(await tempDir('compare')).path;
   const dataDir = path.join(dir, '.colonnade/data');
   const hooksDir = path.join(dataDir, 'hooks.d');
-  const { told, redisPort } = resources.use(
+  const { output, redisPort } = resources.use(
     await startAsUser(program, dir, ['--empty', '--exchange', String(await findFreePort())], {
       ...SETTINGS,
       // These defaults have been raised since 0.5.0, so give every version the same values.
@@ -48,7 +48,7 @@ export async function startInstallation(
     }),
   );
   const findServiceUrl = (name: string) =>
-    new RegExp(`\\] ${name} on (\\S+)`, 'u').exec(told)?.[1] ?? assert.fail(told);
+    new RegExp(`\\] ${name} on (\\S+)`, 'u').exec(output)?.[1] ?? assert.fail(output);
   const readSecret = async (name: string) =>
     (await readFile(path.join(dataDir, 'secrets', name), 'utf8')).trim();
   const headers = { authorization: `Bearer ${await readSecret('admin-token')}`, connection: 'close' };
@@ -59,14 +59,14 @@ export async function startInstallation(
       nkeySeed: await readSecret('nats-operator.nk'),
       name: 'comparison',
       logger: SILENT_LOGGER,
-      limitMs: LONG_WAIT.limitMs,
+      timeoutMs: LONG_WAIT.limitMs,
     }),
   );
   // The stages are checked in the order in which work passes through them, so that none slips by.
   const isIdle = async () => {
     using store = new DatabaseSync(path.join(dataDir, 'estate/estate.sqlite'), { readOnly: true });
     assert.equal(store.prepare('SELECT tick FROM outbox').get(), undefined);
-    for (const { name, pending, unacknowledged } of await inspector.consumers())
+    for (const { name, pending, unacknowledged } of await inspector.listConsumers())
       assert.equal(pending + unacknowledged, 0, `${name} is busy`);
     const generations = await (await get('/generations/current')).json();
     assert.partialDeepStrictEqual(generations, { is_due: false, running: null });

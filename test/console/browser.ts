@@ -36,7 +36,7 @@ export function launchBrowser(): Promise<Browser> {
 export type ConsoleTab = Awaited<ReturnType<typeof openTab>>;
 
 /**
- * Opens a tab for the console of the pillar-api at `url`. `faults` collects script errors, CSP violations and requests
+ * Opens a tab for the console of the pillar-api at `url`. `problems` collects script errors, CSP violations and requests
  * to other origins.
  */
 export async function openTab(browser: Browser, url: string) {
@@ -56,15 +56,15 @@ export async function openTab(browser: Browser, url: string) {
   const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true });
   return {
     page,
-    faults: problems,
+    problems,
     addresses,
     button,
     /** Finds the first list row that contains `text`. */
     row: (text: string | RegExp) => page.locator('.list [role=option]', { hasText: text }).first(),
-    sees: (text: string | RegExp, options?: { timeout: number }) =>
+    waitForText: (text: string | RegExp, options?: { timeout: number }) =>
       page.getByText(text).filter({ visible: true }).first().waitFor(options),
     /** Opens a screen from scratch without reloading the page. */
-    async go(screen: string) {
+    async goTo(screen: string) {
       await page.evaluate("location.hash = '#/nowhere'");
       await page.getByText('There is no such screen').waitFor();
       await page.evaluate(`location.hash = ${JSON.stringify(`#/${screen}`)}`);

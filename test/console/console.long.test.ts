@@ -67,7 +67,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await tab.page.goto(link);
     await waitUntilLoaded(tab.page);
   });
-  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  afterEach(() => assert.deepEqual(tab.problems.splice(0), []));
   after(() => resources.disposeAsync());
 
   const get = async (url: string) => (await world.api.call('GET', url)).value as ValueObject;
@@ -92,7 +92,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
   const press = (key: string) => tab.page.keyboard.press(key);
   const waitForFocus = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
   const edit = async (screen: string, text: string) => {
-    await tab.go(screen);
+    await tab.goTo(screen);
     await tab.button('Change').click();
     await field().fill(text);
   };
@@ -112,14 +112,14 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       .row(/pay-eu-2.example\s*is now pay.staging.example/u)
       .locator('.past')
       .waitFor();
-    await tab.sees('Tasks show their current state');
+    await tab.waitForText('Tasks show their current state');
     await tab.button('Back to now').click();
     await tab.row('was pay-eu-2.example').waitFor();
   });
 
   test('the history of a mapping shows the keys that differ', async () => {
     await tab.row('nginx').click();
-    await tab.sees('timeout_s: 5');
+    await tab.waitForText('timeout_s: 5');
     assert.deepEqual(await tab.page.locator('.history .mono').allTextContents(), [
       'timeout_s: 5',
       'timeout_s: 30',
@@ -133,15 +133,15 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await waitForValue('payment_host', '"pay-eu-2.example"');
     await tab.button('Undo').click();
     await waitForValue('payment_host', '"pay.staging.example"');
-    await tab.sees('Undone');
+    await tab.waitForText('Undone');
   });
 
   test('the keyboard alone does the same', async () => {
-    await tab.go(SHOP_SCREEN);
+    await tab.goTo(SHOP_SCREEN);
     await waitUntilLoaded(tab.page);
     await press('j');
     await press('j');
-    await tab.sees('Put back 2026.11.2');
+    await tab.waitForText('Put back 2026.11.2');
     await press('Enter');
     await waitForFocus('Put back');
     await press('Enter');
@@ -156,20 +156,20 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       ['log_level', 'debug'],
       ['cdn_origin', 'cdn-eu.example'],
     ] as const) {
-      await tab.go(`${SHOP_SCREEN}?key=${name}`);
+      await tab.goTo(`${SHOP_SCREEN}?key=${name}`);
       await tab.button(`Put back ${value}`).click();
       await tab.button(/^Save/u).click();
       await waitForValue(name, `"${value}"`);
-      await tab.sees(`${name} was `);
+      await tab.waitForText(`${name} was `);
     }
   });
 
   test('putting back does not overwrite a concurrent change', async () => {
-    await tab.go(`${SHOP_SCREEN}?key=release`);
+    await tab.goTo(`${SHOP_SCREEN}?key=release`);
     await tab.button(/^Put back/u).click();
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button(/^Save/u).click();
-    await tab.sees('changed release in the meantime');
+    await tab.waitForText('changed release in the meantime');
     assert.equal(await fetchValue('release'), '"hotfix"');
     await tab.button('Something changed. Show it').click();
     await tab.row('hotfix').waitFor();
@@ -181,7 +181,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await tab.button('Preview').click();
     await tab.row('Managed by Salt → <b>draft</b>').waitFor();
     await tab.button('Discard').click();
-    await tab.sees('As before');
+    await tab.waitForText('As before');
     assert.doesNotMatch(await tab.page.content(), /draft/u);
     assert.equal((await explain()).clock, clock);
     await edit(`${SHOP_SCREEN}?key=motd`, '1.10');
@@ -192,7 +192,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
 
   test('Undo restores the other values when someone has since changed the first one', async () => {
     const motd = await fetchValue('motd');
-    await tab.go(SHOP_SCREEN);
+    await tab.goTo(SHOP_SCREEN);
     for (const name of ['release', 'motd']) {
       await tab.row(name).click();
       await tab.button('Change').click();
@@ -200,10 +200,10 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       await tab.button('Preview').click();
     }
     await tab.button('Save all').click();
-    await tab.sees('2 changes saved');
+    await tab.waitForText('2 changes saved');
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button('Undo').click();
-    await tab.sees('Undo failed');
+    await tab.waitForText('Undo failed');
     assert.deepEqual([await fetchValue('release'), await fetchValue('motd')], ['"hotfix"', motd]);
   });
 
@@ -212,7 +212,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await edit(`pillars/${pid}`, 'CHF');
     await write.update(pid, 'GBP');
     await tab.button(/^Save/u).click();
-    await tab.sees('saved a different value');
+    await tab.waitForText('saved a different value');
     assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
     assert.deepEqual([await fetchValue('currency'), await readEditorText(tab.page)], ['"GBP"', 'CHF']);
     await tab.button('Overwrite with mine').click();
@@ -221,12 +221,12 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
 
   test('an edit keeps large integers, floats and the order of keys', async () => {
     const json = '{"z":9007199254740993,"443":1.0,"22":"old\\r\\n","__proto__":[]}';
-    await tab.go(`pillars/${(await write.pillar(ROOT, 'exact', parseValue(json))).pid}`);
+    await tab.goTo(`pillars/${(await write.pillar(ROOT, 'exact', parseValue(json))).pid}`);
     await tab.button('Change').click();
     await tab.page.getByLabel('JSON', { exact: true }).check();
     const text = await readEditorText(tab.page);
     await field().fill(`${text},`);
-    await tab.sees('This cannot be saved');
+    await tab.waitForText('This cannot be saved');
     await field().fill(text.replace('old', 'new'));
     await tab.button(/^Save/u).click();
     await waitForValue('exact', json.replace('old', 'new'));
@@ -244,7 +244,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     const texts = await generateByteExactFiles();
     const { pid } = await write.pillar(ROOT, 'exact_text', 'old', true);
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
-    await tab.go(`pillars/${pid}`);
+    await tab.goTo(`pillars/${pid}`);
     for (const text of Object.values(texts)) {
       await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
       await tab.button('Change').click();
@@ -259,11 +259,11 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       .setInputFiles({ name: 'f', mimeType: 'text/plain', buffer: Buffer.from(mixed) });
     await save();
     assert.equal(await reveal(pid), mixed);
-    await tab.go(`pillars/${pid}`);
+    await tab.goTo(`pillars/${pid}`);
     await tab.button('Reveal for 30 s').click();
     await tab.button('Hide').waitFor();
     assert.equal(await page.textContent('.secret span'), mixed);
-    await tab.go(`pillars/${(await write.pillar(ROOT, 'crlf', 'a\r\nb\r\n')).pid}`);
+    await tab.goTo(`pillars/${(await write.pillar(ROOT, 'crlf', 'a\r\nb\r\n')).pid}`);
     await tab.button('Change').click();
     await field().press('Control+End');
     await page.keyboard.type('c\n');
@@ -274,16 +274,16 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
   test('a secret changes type only when the user confirms it, and Enter does not become part of its value', async () => {
     const { pid } = await write.pillar(ROOT, 'shop_db', { user: 'shop' }, true);
     await edit(`pillars/${pid}`, '{"user":"shop","port":5432}');
-    await tab.sees('The secret would change from a mapping to text');
+    await tab.waitForText('The secret would change from a mapping to text');
     assert.ok(await tab.button(/^Save/u).isDisabled());
     await tab.page.getByLabel('JSON', { exact: true }).check();
     await save();
-    await tab.sees('shop_db was saved: mapping, 2 keys');
+    await tab.waitForText('shop_db was saved: mapping, 2 keys');
     await edit(`pillars/${pid}`, 'hunter2');
     await press('Enter');
     await tab.page.getByLabel('Save it as text').check();
     await save();
-    await tab.sees('shop_db was saved: text, 7 characters');
+    await tab.waitForText('shop_db was saved: text, 7 characters');
     assert.equal(await reveal(pid), 'hunter2');
   });
 
@@ -293,10 +293,10 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     const revealField = async (path: string) =>
       ((await world.api.call('POST', `/pillars/${pid}/reveal?field=${path}`)).value as ValueObject).value;
     const row = (path: string) => page.locator('.field', { hasText: new RegExp(`^${path}`, 'u') });
-    await tab.go(`pillars/${pid}`);
+    await tab.goTo(`pillars/${pid}`);
     await tab.button('Change').click();
     await field().fill('port: 25\npassword: !hunter2');
-    await tab.sees('a tag that is not one of');
+    await tab.waitForText('a tag that is not one of');
     await field().fill(
       'port: 25\npassword: !secret first-text\nagain: !ref relay:port\nmade: !generate password',
     );
@@ -304,10 +304,10 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await save();
     const generatedValue = await revealField('made');
 
-    await tab.go(`${SHOP_SCREEN}?key=relay`);
+    await tab.goTo(`${SHOP_SCREEN}?key=relay`);
     await row('again').getByRole('link', { name: 'relay:port' }).waitFor();
     await row('password').getByRole('button', { name: 'Reveal' }).click();
-    await tab.sees('first-text');
+    await tab.waitForText('first-text');
     assert.deepEqual(await page.evaluate(OVERFLOW_SCRIPT), []);
     await row('password').getByRole('button', { name: 'Replace' }).click();
     await field().fill('second-text');
@@ -315,18 +315,18 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     assert.equal(await revealField('password'), 'second-text');
     await row('made').getByRole('button', { name: 'Rotate' }).click();
     await tab.button('Rotate for all its minions').click();
-    await tab.sees('made was rotated');
+    await tab.waitForText('made was rotated');
     assert.notEqual(await revealField('made'), generatedValue);
 
     const outline = { pin: { '!secret': 1234n }, gone: { '!ref': 'nowhere' } };
     await world.api.call('PUT', `/pillars/${pid}/outline?force=true`, { outline }, { 'if-match': '*' });
-    await tab.go(`pillars/${pid}`);
+    await tab.goTo(`pillars/${pid}`);
     await row('pin').getByRole('button', { name: 'Replace' }).click();
     await field().fill('5678');
-    await tab.sees('The secret would change from a number to text');
+    await tab.waitForText('The secret would change from a number to text');
     await tab.button('Discard draft').click();
-    await tab.go(SHOP_SCREEN);
-    await tab.sees('the minion gets no pillar');
+    await tab.goTo(SHOP_SCREEN);
+    await tab.waitForText('the minion gets no pillar');
     await write.remove(pid);
   });
 
@@ -334,16 +334,16 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await edit(`${SHOP_SCREEN}?key=motd`, 'mine');
     await write.pillar(ROOT, 'zero\u200bwidth ', 'abc\u202edcba');
     await tab.button('Preview').click();
-    await tab.sees(/^Would change1$/u);
+    await tab.waitForText(/^Would change1$/u);
     await tab.button('Discard').click();
-    await tab.go(`${SHOP_SCREEN}?q=zero`);
+    await tab.goTo(`${SHOP_SCREEN}?q=zero`);
     await tab.row(/"zero\\u200bwidth ".*"abc\\u202edcba"/u).waitFor();
   });
 
   test('a merged key shows where each part comes from, and a change in a lower layer can be put back', async () => {
     await write.pillar(ROOT, 'colonnade_merge', { feature_flags: 'deep' });
     await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
-    await tab.go(`${SHOP_SCREEN}?key=feature_flags`);
+    await tab.goTo(`${SHOP_SCREEN}?key=feature_flags`);
     await tab.row('beta was not set').waitFor();
     assert.deepEqual(await tab.page.locator('.field > :is(:first-child, .origin)').allTextContents(), [
       'new_cart ',
@@ -354,34 +354,34 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await tab.button(/^Put back/u).click();
     await tab.button('Save for 3 minions').click();
     await waitForValue('feature_flags', '{"new_cart":false}');
-    await tab.sees('feature_flags was put back');
+    await tab.waitForText('feature_flags was put back');
   });
 
   test('all keys of a collection can be rolled back to a point in time', async () => {
     await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
-    await tab.go('collections/canary');
+    await tab.goTo('collections/canary');
     const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 16);
     const choose = async () => {
       await tab.button('Put all pillars back…').click();
       await tab.page.getByLabel('As they were at').fill(yesterday);
     };
     await choose();
-    await tab.sees('There is no Undo');
+    await tab.waitForText('There is no Undo');
     await tab.button('Save 1 change').click();
     await waitForValue('kernel_reboot', '"nightly"');
-    await tab.sees('1 pillar put back');
+    await tab.waitForText('1 pillar put back');
     await choose();
-    await tab.sees('The pillars already match their state at that time');
+    await tab.waitForText('The pillars already match their state at that time');
   });
 
   test('a change from the CLI is announced without moving what the user is reading', async () => {
-    await tab.go('activity');
+    await tab.goTo('activity');
     await waitUntilLoaded(tab.page);
     const top = tab.page.locator('.event p').first();
     const readTopRow = async () => [await top.textContent(), await top.boundingBox()];
     const earlier = await readTopRow();
     await colonnade('pillar', 'create', 'greeting', '--root', '--value', '1');
-    await tab.sees(/Show \d new/u);
+    await tab.waitForText(/Show \d new/u);
     assert.deepEqual(await readTopRow(), earlier);
     await waitFor(
       'the record',
@@ -389,7 +389,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       LONG_WAIT,
     );
     await tab.button(/Show \d new/u).click();
-    await tab.sees('bootstrap-admin created greeting in base');
+    await tab.waitForText('bootstrap-admin created greeting in base');
   });
 
   test('Ctrl-K, a name and Enter open the match from any screen', async () => {
@@ -402,7 +402,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       [`pillars/${pids.get('base/motd')}`, 'health', 'health'],
     ] as const;
     for (const [from, text, to] of searches) {
-      await tab.go(from);
+      await tab.goTo(from);
       await press('Control+k');
       await tab.page.keyboard.insertText(text);
       await press('Enter');
@@ -419,7 +419,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     const { page } = tab;
     const names = (label: string) =>
       page.getByRole('listbox', { name: label }).locator('b').allTextContents();
-    await tab.go('collections/offices');
+    await tab.goTo('collections/offices');
     await tab.row('Welcome text: uses banner/1.0, priority 2').waitFor();
     assert.deepEqual(await names('Pillars'), ['rule/of_thumb']);
     assert.deepEqual(await names('Policy definitions'), [
@@ -429,37 +429,37 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       'rule print',
       'technique banner/1.0',
     ]);
-    await tab.go(`${DESK_SCREEN}?q=ne`);
+    await tab.goTo(`${DESK_SCREEN}?q=ne`);
     await tab.row('runs one directive').waitFor();
     assert.match((await page.textContent('.list')) ?? '', /timezone.*Policy definitions1technique banner/u);
-    await tab.go(`${DESK_SCREEN}?show=policies`);
-    await tab.sees(/Does not run.*cups/u);
+    await tab.goTo(`${DESK_SCREEN}?show=policies`);
+    await tab.waitForText(/Does not run.*cups/u);
     assert.equal(await page.getByRole('link', { name: 'cups' }).count(), 0);
     await page.getByRole('link', { name: 'Welcome text' }).click();
-    await tab.sees('History in offices');
+    await tab.waitForText('History in offices');
   });
 
   test('a failed hook is named, and its button runs it again for the same minion', async () => {
-    await tab.go('health');
+    await tab.goTo('health');
     await writeHook(world, 'echo "no route" >&2; exit 1');
     await write.minion(MASTER, 'db-1.example', ['databases']);
-    await tab.sees('The hook 20-notify-balancer failed');
-    await tab.sees(`for db-1.example on ${MASTER}`);
+    await tab.waitForText('The hook 20-notify-balancer failed');
+    await tab.waitForText(`for db-1.example on ${MASTER}`);
     await writeHook(world, 'test "$RUDDER_NODE_ID" = db-1.example');
     await tab.button('Run the hooks again').click();
     await tab.button('Run').click();
-    await tab.sees('Nothing needs attention');
+    await tab.waitForText('Nothing needs attention');
   });
 
   test('a value that a hook holds back is marked, with the cause', async () => {
     await holdBackValue(world);
-    await tab.go(VAULT_SCREEN);
-    await tab.sees(/1 pillar not accepted yet.*10-check/u);
+    await tab.goTo(VAULT_SCREEN);
+    await tab.waitForText(/1 pillar not accepted yet.*10-check/u);
     await tab.button('Waiting 1').click();
     assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waiting']);
     assert.doesNotMatch((await tab.page.textContent('.strata')) ?? '', /in force/u);
     await tab.page.getByRole('link', { name: 'generation', exact: true }).click();
-    await tab.sees('hook-runner failed to generate policies');
+    await tab.waitForText('hook-runner failed to generate policies');
   });
 
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
@@ -481,33 +481,33 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       'freeze',
       false,
     );
-    await tab.sees('No pillars are waiting');
-    await tab.sees('in force');
+    await tab.waitForText('No pillars are waiting');
+    await tab.waitForText('in force');
   });
 
   test('a lost connection is shown, and the screen recovers automatically', async () => {
     await tab.signIn(world.stack.secrets.adminToken, SHOP_SCREEN);
     await tab.row('payment_host').waitFor();
     await world.stack.api.kill('SIGKILL');
-    await tab.sees(/Not live since \d\d:\d\d/u);
-    await tab.go('minions');
-    await tab.sees('pillar-api does not answer');
+    await tab.waitForText(/Not live since \d\d:\d\d/u);
+    await tab.goTo('minions');
+    await tab.waitForText('pillar-api does not answer');
     await world.stack.api.restart();
     await tab.row('shop-1.example').waitFor();
-    await tab.sees(/^Live$/u);
+    await tab.waitForText(/^Live$/u);
   });
 
   test('a viewer has no buttons, a missing permission is named, and a revoked token signs out', async () => {
     await tab.signIn('“wrong”');
-    await tab.sees('This token is invalid');
+    await tab.waitForText('This token is invalid');
     await tab.signIn(
       (await addUser(world, { sub: 'reader', roles: ['viewer'] })).token,
       `${SHOP_SCREEN}?key=db_password`,
     );
-    await tab.sees('All versions');
+    await tab.waitForText('All versions');
     assert.equal(await tab.button(/^(Change|Put back|Reveal)/u).count(), 0);
-    await tab.go('activity');
-    await tab.sees(/(changed|restored) payment_host in shops/u);
+    await tab.goTo('activity');
+    await tab.waitForText(/(changed|restored) payment_host in shops/u);
     const scoped = await addUser(world, {
       sub: 'scoped',
       scoped_roles: [
@@ -520,19 +520,21 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       'Your role does not cover everything a minion gets',
       'editor for shops; viewer for base',
     ])
-      await tab.sees(text);
-    await tab.go('collections/shops');
+      await tab.waitForText(text);
+    await tab.goTo('collections/shops');
     await tab.row('payment_host').waitFor();
     await world.api.call('DELETE', `/tokens/${scoped.id}`);
     await tab.page.evaluate("location.hash = '#/minions'");
-    await tab.sees('Your token has expired or was revoked');
+    await tab.waitForText('Your token has expired or was revoked');
   });
 
   test('the activity screen says how far a log that is behind reaches', async () => {
     const json = { items: [], next_cursor: null, unverified: 0, complete_until: '2026-06-15T12:00:00.000Z' };
     await tab.page.route('**/audit?*', (route) => route.fulfill({ json }));
     await tab.signIn(world.stack.secrets.adminToken, 'activity?name=behind');
-    await tab.sees('is behind, so requests after').finally(() => tab.page.unrouteAll({ behavior: 'wait' }));
+    await tab
+      .waitForText('is behind, so requests after')
+      .finally(() => tab.page.unrouteAll({ behavior: 'wait' }));
   });
 
   test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
@@ -552,7 +554,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       stderr: /hash chain.*: 1\. .*audit verify/u,
     });
     await tab.signIn(world.stack.secrets.adminToken, 'activity?name=greeting');
-    await tab.sees('skipped 1 line');
+    await tab.waitForText('skipped 1 line');
   });
 
   test('with 50,000 minions and 3,000 keys, only visible rows are rendered, and the last one can be found', async () => {
@@ -573,8 +575,8 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await tab.row('"port": 2999').waitFor();
     assert.ok((await tab.page.locator('.key').count()) < 60);
     for (const screen of ['minions', 'collections/fleet']) {
-      await tab.go(screen);
-      await tab.sees(/50,0\d\d/u);
+      await tab.goTo(screen);
+      await tab.waitForText(/50,0\d\d/u);
       await tab.row('node-0.example').waitFor();
       const nextPage = tab.page.waitForResponse(/\/minions\?.*cursor=/u);
       await tab.page.getByRole('listbox', { name: 'Minions' }).press('End');
@@ -598,9 +600,9 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
         ),
     ];
     for (const trigger of hideTriggers) {
-      await tab.go(`${SHOP_SCREEN}?key=db_password`);
+      await tab.goTo(`${SHOP_SCREEN}?key=db_password`);
       await tab.button('Reveal for 30 s').click();
-      await tab.sees(SECRET);
+      await tab.waitForText(SECRET);
       await trigger();
       assert.ok(!(await page.content()).includes(SECRET));
     }

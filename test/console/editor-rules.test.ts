@@ -85,7 +85,7 @@ for (const [name, [base, mine, theirs, expected, conflicts = []]] of Object.entr
   test(`keeping both ${expected === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
     const merged = mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs));
     assert.deepEqual(
-      [write(merged?.outline), merged?.clashes.map(({ path }) => path) ?? []],
+      [write(merged?.outline), merged?.conflicts.map(({ path }) => path) ?? []],
       [expected, conflicts],
     );
   });
@@ -95,7 +95,7 @@ test('a conflict says whether it concerns a value, an order or a deletion', () =
   const describeMerge = (base: string, mine: string, theirs: string) =>
     describeMergeConflicts(
       'db',
-      mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? [],
+      mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs))?.conflicts ?? [],
     );
   assert.equal(
     describeMerge('{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'),
@@ -113,14 +113,14 @@ test('a conflict says whether it concerns a value, an order or a deletion', () =
 
 type Side = 'mine' | 'theirs';
 /** Describes which side changes a field, and how. */
-type Plan = { by: Side; deed: 'keep' | 'change' | 'add' | 'delete' } | [string, Plan][];
+type Plan = { by: Side; action: 'keep' | 'change' | 'add' | 'delete' } | [string, Plan][];
 
 const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) => ({
   plan: fc.oneof(
     { maxDepth: 3 },
     fc.record({
       by: fc.constantFrom('mine', 'theirs'),
-      deed: fc.constantFrom('keep', 'change', 'add', 'delete'),
+      action: fc.constantFrom('keep', 'change', 'add', 'delete'),
     }),
     tie('mapping'),
   ),
@@ -135,8 +135,8 @@ function applyChanges(plan: Plan, sides: Side[]): Value | undefined {
     const members = plan.map(([key, inner]) => [key, applyChanges(inner, sides)] as const);
     return toOrderedObject(members.filter((member): member is [string, Value] => member[1] !== undefined));
   }
-  if (!sides.includes(plan.by)) return plan.deed === 'add' ? undefined : 'old';
-  return { keep: 'old', change: [plan.by], add: plan.by, delete: undefined }[plan.deed];
+  if (!sides.includes(plan.by)) return plan.action === 'add' ? undefined : 'old';
+  return { keep: 'old', change: [plan.by], add: plan.by, delete: undefined }[plan.action];
 }
 
 /** Returns `value` with its fields in the order of `model`, omitting those that `model` lacks. */

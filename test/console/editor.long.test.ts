@@ -42,7 +42,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await tab.signIn(world.stack.secrets.adminToken, SHOP_SCREEN);
     await waitUntilLoaded(tab.page);
   });
-  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  afterEach(() => assert.deepEqual(tab.problems.splice(0), []));
   after(() => resources.disposeAsync());
 
   const callApi = async (method: string, url: string) =>
@@ -64,7 +64,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   const type = (text: string) => tab.page.keyboard.type(text);
   const waitUntilClosed = () => tab.page.locator('.editor').waitFor({ state: 'detached' });
   const open = async (name: string, button = 'Change') => {
-    await tab.go(`${SHOP_SCREEN}?key=${name}`);
+    await tab.goTo(`${SHOP_SCREEN}?key=${name}`);
     await tab.button(button).click();
     await field().waitFor();
   };
@@ -84,7 +84,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await waitUntilClosed();
   };
   const startNewPillar = async (name: string) => {
-    await tab.go(SHOP_SCREEN);
+    await tab.goTo(SHOP_SCREEN);
     await waitUntilLoaded(tab.page);
     await tab.button('New pillar').click();
     await tab.page.getByLabel('Name', { exact: true }).fill(name);
@@ -123,7 +123,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await type('For the shop');
     await tab.button('Save for 2 minions').waitFor();
     await press('Control+Enter');
-    await tab.sees('app was created for shops');
+    await tab.waitForText('app was created for shops');
     assert.equal(((await reveal('app')) as { password: string }).password, 'hunter2');
     const pid = await fetchPid('app');
     assert.match(stringifyOrdered(await callApi('GET', `/pillars/${pid}/versions`)), /For the shop/u);
@@ -140,7 +140,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     assert.equal(await fetchValue('db'), '{"legacy":true,"host":"db-2","port":6432}');
     assert.equal(await fetchValue('db', 'shop-2.example'), '{"host":"db-2","port":5432}');
     await tab.button('Undo').click();
-    await tab.sees('Undone');
+    await tab.waitForText('Undone');
     assert.equal(await fetchValue('db'), '{"host":"db-2","port":5432}');
     assert.equal(await fetchKey('colonnade_merge'), undefined);
   });
@@ -150,7 +150,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await field().fill(`${await readEditorText(tab.page)}pool: 5`);
     const onlyChanges = tab.page.getByLabel('Set only the fields');
     await onlyChanges.uncheck();
-    await tab.sees('Type the secret for password');
+    await tab.waitForText('Type the secret for password');
     await onlyChanges.check();
     await tab.page.locator('.result[aria-busy=false]', { hasText: 'pool' }).waitFor();
     await save();
@@ -172,7 +172,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await tab.page.getByLabel('Length, 16').fill('20');
     assert.match((await tab.page.getByLabel('Rotate every').getAttribute('title')) ?? '', /s, m, h or d/u);
     await tab.button('Save for 1 minion').click();
-    await tab.sees('shop-1.example already has a pillar named pin');
+    await tab.waitForText('shop-1.example already has a pillar named pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');
     await save();
     assert.equal(await reveal('pin'), '0012');
@@ -191,7 +191,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await postOutline(ROOT, 'mail', { password: { '!secret': 'for others' } });
     await write.pillar(SHOPS, 'mail', fromPlain({ host: 'mail-1', port: 25 }));
     await open('mail', 'Set here for shop-1.example');
-    await tab.sees('minions may also get the overridden secrets of base');
+    await tab.waitForText('minions may also get the overridden secrets of base');
     await field().fill('host: mail-1\nport: 587');
     await save();
     assert.equal(await fetchValue('mail'), '{"host":"mail-1","port":587}');
@@ -204,7 +204,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await open('proxy');
     await field().fill('port: 3128\ntls: true');
     await save();
-    await tab.sees(
+    await tab.waitForText(
       'Warning: proxy is not deep-merged, so the mapping in minion shop-2.example hides proxy:tls',
     );
   });
@@ -213,7 +213,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await postOutline(ROOT, 'relay', { host: 'relay-0' }, true);
     await write.pillar(SHOPS, 'relay', fromPlain({ host: 'relay-1', port: 25 }));
     await open('relay', 'Set here for shop-1.example');
-    await tab.sees('minions get relay only through references, because it is hidden in base');
+    await tab.waitForText('minions get relay only through references, because it is hidden in base');
     await field().fill('host: relay-1\nport: 587');
     await save();
     assert.ok(!(await fetchKey('relay'))?.hidden);
@@ -250,7 +250,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await tab.page.getByLabel('Hidden').check();
     for (const json of ['[1]', 'null', '{"a": "b"}']) {
       await field().fill(json);
-      await tab.sees('A hidden secret must be a single string, number or boolean');
+      await tab.waitForText('A hidden secret must be a single string, number or boolean');
       assert.equal(await canSave(), false);
     }
     await tab.page.getByLabel('Hidden').uncheck();
@@ -264,13 +264,13 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await write.pillar(SHOPS, 'ports', ['http']);
     await open('users', 'Set here for shop-1.example');
     await field().fill('names: [b, c]');
-    await tab.sees('users:names keeps what it inherits');
-    await tab.sees('users:shell keeps what it inherits');
+    await tab.waitForText('users:names keeps what it inherits');
+    await tab.waitForText('users:shell keeps what it inherits');
     await save();
     assert.equal(await fetchValue('users'), '{"names":["a","b","c"],"shell":"sh"}');
     await open('ports', 'Set here for shop-1.example');
     await field().fill('[https, http]');
-    await tab.sees('ports keeps its order, and new items come last');
+    await tab.waitForText('ports keeps its order, and new items come last');
     await field().fill('[http, https]');
     await waitForResult('https');
     await save();
@@ -290,13 +290,13 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     assert.match(before, /"app":"deep"/u);
     assert.equal(await fetchMergeOptions(), before.replace(/\}$/u, ',"db":"deep"}'));
     await tab.button('Undo').click();
-    await tab.sees('Undone');
+    await tab.waitForText('Undone');
     assert.equal(await fetchMergeOptions(), before);
 
     await override();
     await tab.page.route('**/pillars', (route) => route.abort());
     await tab.button(/^Save for/u).click();
-    await tab.sees('colonnade_merge of shop-1.example now merges db');
+    await tab.waitForText('colonnade_merge of shop-1.example now merges db');
     await tab.page.unrouteAll({ behavior: 'wait' });
     await tab.button('Discard draft').click();
   });
@@ -304,7 +304,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   test('a secret field in Text mode is saved only after confirmation, and switching modes keeps the input', async () => {
     await open('ntp');
     await field().fill('password: !secret hunter-text');
-    await tab.sees('the secret after !secret stays readable');
+    await tab.waitForText('the secret after !secret stays readable');
     assert.deepEqual([await canSave(), await tab.button('Preview').isEnabled()], [false, false]);
     await tab.page.getByLabel('Save it as readable text').check();
     assert.ok(await canSave());
@@ -325,16 +325,16 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     const [mine, theirs] = [await write.pillar(SHOPS, 'mine', 'a'), await write.pillar(SHOPS, 'theirs', 'a')];
     await leaveDraft('mine', 'b');
     await leaveDraft('theirs', 'b');
-    await tab.go(`pillars/${mine.pid}`);
+    await tab.goTo(`pillars/${mine.pid}`);
     await tab.button('Seal').click();
     await tab.page
       .getByRole('form', { name: 'Make mine a secret' })
       .getByRole('button', { name: 'Seal' })
       .click();
-    await tab.sees('mine is now a secret');
+    await tab.waitForText('mine is now a secret');
     await world.api.call('POST', `/pillars/${theirs.pid}/seal`, undefined, { 'if-match': theirs.etag });
     await resume('theirs for shops');
-    await tab.sees('The pillar was changed to or from a secret');
+    await tab.waitForText('The pillar was changed to or from a secret');
     assert.equal(await tab.button('Overwrite with mine').isEnabled(), false);
     await press('Escape');
     await tab.button('2 drafts').click();
@@ -357,7 +357,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     const theirs = { ...SITES, site60: { listen: 80 } };
     await write.update(pids.get('sites') ?? '', fromPlain(theirs));
     await tab.button(/^Save for/u).click();
-    await tab.sees('saved a different value');
+    await tab.waitForText('saved a different value');
     for (const size of [PHONE, DESKTOP]) {
       await page.setViewportSize(size);
       for (const part of [page.getByRole('alert'), tab.button('Keep both')]) {
@@ -380,7 +380,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
       await field().fill(mine);
       await write.update(pid, fromPlain(theirs));
       await tab.button(/^Save for/u).click();
-      await tab.sees('You both changed nginx:workers.');
+      await tab.waitForText('You both changed nginx:workers.');
     };
     await causeConflict('workers: 2\nkeepalive_s: 1', { workers: 3, keepalive_s: 3 });
     await tab.button('Keep their other changes').click();
@@ -399,7 +399,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await field().fill('disk: {size: 2, ttl: 1}\n"on": true');
     await write.update(pid, fromPlain({ on: true }));
     await tab.button(/^Save for/u).click();
-    await tab.sees('They deleted cache:disk. Saving restores everything that your draft has there.');
+    await tab.waitForText('They deleted cache:disk. Saving restores everything that your draft has there.');
     await tab.button('Overwrite with mine').click();
     await waitUntilClosed();
     assert.equal(await fetchValue('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
@@ -417,12 +417,12 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await field().fill('min: 1\nmax: 2');
     await relocate(pid, 'move', ROOT);
     await tab.button('Save for 2 minions').click();
-    await tab.sees(/was moved from shops to base\..*in force on 3 minions/u);
+    await tab.waitForText(/was moved from shops to base\..*in force on 3 minions/u);
     assert.doesNotMatch((await tab.page.getByRole('alert').textContent()) ?? '', /value|fields/u);
     await relocate(pid, 'rename', { name: 'pools' });
     await write.update(pid, fromPlain({ min: 0, max: 1 }));
     await tab.button('Save pool for base').click();
-    await tab.sees('moved from shops to base and renamed from pool to pools. Its value changed too.');
+    await tab.waitForText('moved from shops to base and renamed from pool to pools. Its value changed too.');
     await tab.button('Keep both').click();
     await waitUntilClosed();
     assert.equal(await fetchValue('pools', 'other.example'), '{"min":0,"max":2}');
@@ -431,7 +431,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   const replaceField = async (name: string) => {
     await postOutline(SHOPS, name, { password: { '!secret': 'old' } });
     const pid = String(await fetchPid(name));
-    await tab.go(`pillars/${pid}`);
+    await tab.goTo(`pillars/${pid}`);
     await tab.button(/^Replace/u).click();
     await field().fill('new');
     return pid;
@@ -440,7 +440,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   test('a move is reported before a secret field is replaced', async () => {
     await relocate(await replaceField('ldap'), 'move', ROOT);
     await tab.button(/^Save for/u).click();
-    await tab.sees('was moved from shops to base');
+    await tab.waitForText('was moved from shops to base');
     assert.deepEqual(await reveal('ldap'), { password: 'old' });
     await tab.button('Save ldap:password for base').click();
     await waitUntilClosed();
@@ -453,7 +453,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await field().fill('mine');
     await write.remove(pid);
     await tab.button(/^Save for/u).click();
-    await tab.sees(/deleted this pillar .*Your draft is kept/u);
+    await tab.waitForText(/deleted this pillar .*Your draft is kept/u);
     assert.equal(await canSave(), false);
     assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await press('Escape');
@@ -461,9 +461,9 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
     await tab.button('Restore').click();
     await tab.button(/^Save/u).click();
-    await tab.sees('banner was put back');
+    await tab.waitForText('banner was put back');
     await resume('banner for shops');
-    await tab.sees('with the same value that you started from');
+    await tab.waitForText('with the same value that you started from');
     await save();
     assert.equal(await fetchValue('banner'), '"mine"');
   });
@@ -485,9 +485,9 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     const etag = String((await callApi('GET', `/pillars/${pid}`)).etag);
     await world.api.call('POST', `/pillars/${pid}/purge`, undefined, { 'if-match': etag });
     await tab.button('Save all').click();
-    await tab.sees('footer is gone. Open its draft');
+    await tab.waitForText('footer is gone. Open its draft');
     await resume('footer for shops');
-    await tab.sees('you can copy it into a new pillar');
+    await tab.waitForText('you can copy it into a new pillar');
     assert.equal(await readEditorText(tab.page), 'mine');
     await tab.button('Discard draft').click();
   });
@@ -497,7 +497,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await field().fill('new');
     await tab.page.route('**/pillars/*', (route) => route.abort());
     await tab.button(/^Save/u).click();
-    await tab.sees('Your text is kept. Save again when the server is back.');
+    await tab.waitForText('Your text is kept. Save again when the server is back.');
     await tab.page.unrouteAll({ behavior: 'wait' });
     await tab.button('Preview').click();
     await open('motd');
@@ -506,8 +506,8 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await write.update(pids.get('motd') ?? '', 'theirs');
     await tab.page.getByLabel('Reason').fill('Both at once');
     await tab.button('Save all').click();
-    await tab.sees('someone else changed motd in the meantime');
-    await tab.sees('1 change saved');
+    await tab.waitForText('someone else changed motd in the meantime');
+    await tab.waitForText('1 change saved');
     const [toast, tray] = await Promise.all(
       ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),
     );
@@ -588,7 +588,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     assert.deepEqual(await tab.page.locator('.why :is(.actions, .strata) button').allTextContents(), [
       'Set here',
     ]);
-    await tab.go(`${SHOP_SCREEN}?key=key&at=${new Date().toISOString()}`);
+    await tab.goTo(`${SHOP_SCREEN}?key=key&at=${new Date().toISOString()}`);
     await tab.page.locator('.strata').waitFor();
     assert.equal(await tab.page.locator('.strata button').count(), 0);
   });

@@ -29,7 +29,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.signIn(world.stack.secrets.adminToken, 'collections');
     await waitUntilLoaded(tab.page);
   });
-  afterEach(() => assert.deepEqual([...tab.faults.splice(0), ...refusedUrls.splice(0)], []));
+  afterEach(() => assert.deepEqual([...tab.problems.splice(0), ...refusedUrls.splice(0)], []));
   after(() => resources.disposeAsync());
 
   const get = (url: string) => callAsAdmin(world, 'GET', url);
@@ -43,22 +43,22 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
 
   async function undo(): Promise<void> {
     await tab.button('Undo').click();
-    await tab.sees('Undone');
+    await tab.waitForText('Undone');
   }
 
   test('the keyboard alone can create a collection and add a minion, with a preview of what the minion gets', async () => {
-    await tab.go('collections/web');
+    await tab.goTo('collections/web');
     await activate('New collection');
     await type('db');
-    await tab.sees('The collection db already exists');
+    await tab.waitForText('The collection db already exists');
     await field('ID').fill('base');
-    await tab.sees('base is the scope of every minion');
+    await tab.waitForText('base is the scope of every minion');
     await press('Control+a');
     await type('blog');
     await enter('Display name (optional)', 'Blogs');
     await assertAccessible();
     await press('Enter');
-    await tab.sees('No pillars here');
+    await tab.waitForText('No pillars here');
     await focused(tab.button('New collection')).waitFor();
     const { name, parent_id } = await get('/collections/blog');
     assert.deepEqual([name, parent_id], ['Blogs', 'web']);
@@ -66,7 +66,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await activate('Add a minion');
     await type('DB-1');
     await press('Enter');
-    await tab.sees('Gains 2 pillars');
+    await tab.waitForText('Gains 2 pillars');
     assert.deepEqual(await readEffects(/^Gains/u), ['app_port443', 'timezoneEurope/Berlin']);
     assert.deepEqual(await readEffects(/^Gets a different/u), ['motddb→web', 'password••••••••→••••••••']);
     assert.ok(!(await tab.page.content()).includes(PASSWORD));
@@ -81,60 +81,60 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
   });
 
   test('a collection says what keeps it from being deleted; a member is removed, and Undo brings it back', async () => {
-    await tab.go('collections/web');
+    await tab.goTo('collections/web');
     await activate('Delete…');
-    await tab.sees('It still has collections below it: blog, web-shop');
-    await tab.sees(/It still has pillars: .*app_port/u);
+    await tab.waitForText('It still has collections below it: blog, web-shop');
+    await tab.waitForText(/It still has pillars: .*app_port/u);
     assert.equal(await tab.button('Delete').count(), 0);
     await press('Escape');
     await focused(tab.button('Delete…')).waitFor();
-    await tab.go('collections/blog');
+    await tab.goTo('collections/blog');
     await activate('Delete…');
-    await tab.sees('It still has members: db-1');
+    await tab.waitForText('It still has members: db-1');
     await press('Escape');
     await activate('Remove a minion');
     await press('Enter');
-    await tab.sees('Loses 2 pillars');
+    await tab.waitForText('Loses 2 pillars');
     await activate('Remove');
-    await tab.sees('db-1 was removed from blog');
+    await tab.waitForText('db-1 was removed from blog');
     assert.deepEqual(await fetchCollections('db-1'), ['db']);
     await undo();
     assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog']);
   });
 
   test("reordering a minion's collections keeps a concurrent change", async () => {
-    await tab.go(`minions/${MASTER}/db-1`);
+    await tab.goTo(`minions/${MASTER}/db-1`);
     await activate('Collections…');
     await activate('Move db down');
     await focused(tab.button('Move db down')).waitFor();
-    await tab.sees('Gets a different value for 1 pillar');
+    await tab.waitForText('Gets a different value for 1 pillar');
     assert.deepEqual(await readEffects(/^Gets a different/u), ['motdweb→db']);
     await assertAccessible();
     await createEstateWriter(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
     await activate('Save');
-    await tab.sees('someone else changed the minion db-1 in the meantime');
+    await tab.waitForText('someone else changed the minion db-1 in the meantime');
     assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog', 'europe']);
     await tab.button('Remove europe').waitFor();
     await activate('Remove blog');
-    await tab.sees('Loses 1 pillar');
+    await tab.waitForText('Loses 1 pillar');
     await activate('Save');
-    await tab.sees('The collections of db-1 were saved');
+    await tab.waitForText('The collections of db-1 were saved');
     assert.deepEqual(await fetchCollections('db-1'), ['db', 'europe']);
   });
 
   test("a move keeps another user's new name, Undo reverses it, and an empty collection is deleted", async () => {
-    await tab.go('collections/blog');
+    await tab.goTo('collections/blog');
     await activate('Rename or move…');
     const parentOptions = await field('Below').locator('option').allTextContents();
     assert.deepEqual(parentOptions, ['base (the top)', 'db', 'debian', 'europe', 'web', 'web-shop']);
     await field('Below').selectOption('db');
-    await tab.sees('no longer get the pillars of europe, web');
+    await tab.waitForText('no longer get the pillars of europe, web');
     await callAsAdmin(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
     await activate('Save');
-    await tab.sees('someone else changed the collection blog in the meantime');
+    await tab.waitForText('someone else changed the collection blog in the meantime');
     await tab.page.locator('.facts', { hasText: 'Theirs' }).waitFor();
     await activate('Save');
-    await tab.sees('The collection blog was moved');
+    await tab.waitForText('The collection blog was moved');
     const { name, parent_id } = await get('/collections/blog');
     assert.deepEqual([name, parent_id], ['Theirs', 'db']);
     await undo();
@@ -150,32 +150,34 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
   test('a rule shows who would join and leave before it is saved', async () => {
     const fetchMembers = async () =>
       ((await get('/minions?collection=debian')).items as { id: string }[]).map(({ id }) => id);
-    await tab.go('collections/debian');
+    await tab.goTo('collections/debian');
     await activate('Membership rule…');
-    await tab.sees('Enter a pattern for minion_id');
+    await tab.waitForText('Enter a pattern for minion_id');
     await field('Field').selectOption('os.service_pack');
     await enter('Pattern', 'Deb*');
-    await tab.sees('Warning: the rule of debian tests os.service_pack, but no inventory has this field');
+    await tab.waitForText(
+      'Warning: the rule of debian tests os.service_pack, but no inventory has this field',
+    );
     await field('Field').selectOption('os.name');
-    await tab.sees(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
+    await tab.waitForText(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
     assert.deepEqual(await fetchMembers(), []);
     await activate('Save');
-    await tab.sees('Members by rule: os.name matches Deb*');
+    await tab.waitForText('Members by rule: os.name matches Deb*');
     assert.deepEqual(await fetchMembers(), ['db-2', 'web-1']);
 
     await activate('Membership rule…');
     await field('Pattern').fill('Alma*');
-    await tab.sees(`Saving adds 1 minion: ${MASTER}/db-1`);
+    await tab.waitForText(`Saving adds 1 minion: ${MASTER}/db-1`);
     await field('Pattern').fill('Deb*');
     await activate('Add a group');
     await focused(field('Which conditions must hold')).waitFor();
     await enter('Pattern', 'web-*');
-    await tab.sees(`Saving removes 1 minion: ${MASTER}/db-2`);
+    await tab.waitForText(`Saving removes 1 minion: ${MASTER}/db-2`);
     await assertAccessible();
     await activate('Remove all conditions');
-    await tab.sees('Saving removes 2 minions');
+    await tab.waitForText('Saving removes 2 minions');
     await activate('Remove the rule');
-    await tab.sees('The rule for debian was removed');
+    await tab.waitForText('The rule for debian was removed');
     assert.deepEqual(await fetchMembers(), []);
     await undo();
     assert.deepEqual(await fetchMembers(), ['db-2', 'web-1']);
@@ -183,27 +185,27 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
 
   test('a minion that matches a rule loses nothing when its explicit membership is removed', async () => {
     await createEstateWriter(world.api).minion(MASTER, 'db-2', ['db', 'debian']);
-    await tab.go('collections/debian');
+    await tab.goTo('collections/debian');
     await activate('Remove a minion');
     await type('web-1');
     await press('Enter');
-    await tab.sees('is a member by rule');
+    await tab.waitForText('is a member by rule');
     await press('Control+a');
     await type('db-2');
     await press('Enter');
-    await tab.sees('By rule, it is in debian');
-    await tab.sees("None of this minion's pillars would change");
+    await tab.waitForText('By rule, it is in debian');
+    await tab.waitForText("None of this minion's pillars would change");
     await press('Escape');
   });
 
   test('pending minions are accepted with a preview or refused, and another is registered', async () => {
-    await tab.go('minions?show=pending');
+    await tab.goTo('minions?show=pending');
     await tab.button('Pending 3').waitFor();
     await tab.row('new-1').click();
-    await tab.sees('By rule, it is in debian');
+    await tab.waitForText('By rule, it is in debian');
     await type('db');
     await press('Enter');
-    await tab.sees('Gains 5 pillars');
+    await tab.waitForText('Gains 5 pillars');
     assert.ok((await readEffects(/^Gains/u)).includes('apt_mirrordeb.example'));
     assert.equal(await fetchStatus(minion('new-1')), 404);
     await assertAccessible();
@@ -217,26 +219,26 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await press('Enter');
     await activate('Refuse…');
     await activate('Refuse');
-    await tab.sees(`${HOSTILE_NAME.shown} was refused`);
+    await tab.waitForText(`${HOSTILE_NAME.shown} was refused`);
     assert.equal(await fetchStatus(`${minion(HOSTILE_NAME.name)}/inventory`), 404);
 
     await callAsAdmin(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
-    await tab.go('minions?show=pending');
+    await tab.goTo('minions?show=pending');
     await tab.row('raced').click();
     await activate('Refuse…');
     await createEstateWriter(world.api).minion(MASTER, 'raced', []);
     await activate('Refuse');
-    await tab.sees('someone else has already accepted raced');
+    await tab.waitForText('someone else has already accepted raced');
     assert.equal(await fetchStatus(`${minion('raced')}/inventory`), 200);
 
-    await tab.go('minions?show=pending');
+    await tab.goTo('minions?show=pending');
     await activate('Register a minion…');
     await type('db-1');
     await activate('Register');
-    await tab.sees('the minion db-1 is already registered');
+    await tab.waitForText('the minion db-1 is already registered');
     await field('Minion ID').fill('db-3');
     await activate('Register');
-    await tab.sees(`db-3 was registered on ${MASTER}`);
+    await tab.waitForText(`db-3 was registered on ${MASTER}`);
     assert.deepEqual(
       [await fetchCollections('db-3'), await fetchCollections('db-1')],
       [[], ['db', 'europe']],
@@ -253,11 +255,11 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
       name: 'upstream',
       outline: { '!ref': 'app_port' },
     });
-    await tab.go('collections/proxies');
+    await tab.goTo('collections/proxies');
     await activate('Add a minion');
     await type('db-3');
     await press('Enter');
-    await tab.sees('The minion would get no pillar. Broken references: upstream');
+    await tab.waitForText('The minion would get no pillar. Broken references: upstream');
     await activate('Show 2 more');
     await tab.button('Show fewer').waitFor();
     assert.equal((await readEffects(/^Gains/u)).length, 10);
@@ -265,10 +267,10 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
   });
 
   test('a rule and a move name the minions that would get no pillar', async () => {
-    await tab.go('collections/proxies');
+    await tab.goTo('collections/proxies');
     await activate('Membership rule…');
     await enter('Pattern', '*-1');
-    await tab.sees(
+    await tab.waitForText(
       `2 minions would get no pillar: ${MASTER}/db-1, ${MASTER}/new-1. Broken references: upstream`,
     );
     await press('Escape');
@@ -278,26 +280,26 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
       name: 'uses',
       outline: { '!ref': 'app_port' },
     });
-    await tab.go('collections/web-shop');
+    await tab.goTo('collections/web-shop');
     await activate('Rename or move…');
     await field('Below').selectOption('db');
-    await tab.sees(`1 minion would get no pillar: ${MASTER}/web-1. Broken references: uses`);
+    await tab.waitForText(`1 minion would get no pillar: ${MASTER}/web-1. Broken references: uses`);
     await field('Display name').fill('Sh\u200bop');
-    await tab.sees('This name has an invisible character');
+    await tab.waitForText('This name has an invisible character');
     await press('Escape');
 
-    await tab.go('collections/web');
+    await tab.goTo('collections/web');
     await activate('Rename or move…');
     await field('Below').selectOption('db');
-    await tab.sees('No references would break');
+    await tab.waitForText('No references would break');
     await press('Escape');
     await callAsAdmin(world, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
-    await tab.go(`minions/${MASTER}/web-1`);
+    await tab.goTo(`minions/${MASTER}/web-1`);
     await tab.row(/^uses.*not set.*web-shop had/u).waitFor();
     const { keys } = await get(`/explain?master=${MASTER}&minion_id=web-1`);
     await tab.button(`All ${(keys as unknown[]).length}`).waitFor();
-    await tab.go('activity?show=change');
-    await tab.sees(`sent an inventory (minion: ${MASTER}/raced)`);
+    await tab.goTo('activity?show=change');
+    await tab.waitForText(`sent an inventory (minion: ${MASTER}/raced)`);
   });
 
   test('a secret that changes at the end of a chain of hidden references is listed', async () => {
@@ -312,21 +314,21 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
       { ...vault, name: 'unseen', hidden: true, outline: 1 },
     ];
     for (const pillar of pillars) await callAsAdmin(world, 'POST', '/pillars', pillar);
-    await tab.go('collections/vault');
+    await tab.goTo('collections/vault');
     await activate('Add a minion');
     await type('db-2');
     await press('Enter');
-    await tab.sees('Gets a different value for 1 pillar');
+    await tab.waitForText('Gets a different value for 1 pillar');
     assert.match((await readEffects(/^Gets a different/u)).join(), /^outer/u);
     assert.deepEqual(await readEffects(/^Gains/u), []);
     await press('Escape');
   });
 
   test('IDs, names and owners show HTML as text and escape bidirectional overrides', async () => {
-    await tab.go(`collections/${encodeURIComponent(HOSTILE_NAME.name)}`);
-    await tab.sees(`owned by ${HOSTILE_NAME.shown}`);
+    await tab.goTo(`collections/${encodeURIComponent(HOSTILE_NAME.name)}`);
+    await tab.waitForText(`owned by ${HOSTILE_NAME.shown}`);
     await activate('Delete…');
-    await tab.sees('This cannot be undone');
+    await tab.waitForText('This cannot be undone');
     assert.doesNotMatch((await tab.page.textContent('main')) ?? '', /\u202e/u);
     assert.equal(await tab.page.locator('img').count(), 0);
     await press('Escape');
@@ -337,7 +339,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await page.keyboard.type('gt');
     await tab.row('in use here').click();
-    await tab.sees('an admin token cannot delete itself');
+    await tab.waitForText('an admin token cannot delete itself');
     assert.equal(await tab.button('Delete…').count(), 0);
     await press('Escape');
     await activate('New token…');
@@ -347,13 +349,13 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await activate('Add a role for part of the estate');
     await focused(field('Role')).waitFor();
     await enter('Only these collections', 'web, later');
-    await tab.sees('No such collection yet: later');
+    await tab.waitForText('No such collection yet: later');
     await enter('Only names that begin with', 'app_');
     await assertAccessible();
     await press('Enter');
     await focused(tab.button('Copy the token')).waitFor();
     await press('Enter');
-    await tab.sees('Copied');
+    await tab.waitForText('Copied');
     const token = await page.evaluate<string>('navigator.clipboard.readText()');
     const api = createApiClient(world.stack.api.url, token);
     assert.equal((await api.send('GET', '/whoami')).status, 200);
@@ -376,7 +378,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.row('deploy').click();
     await activate('Delete…');
     await activate('Delete');
-    await tab.sees('The token for deploy was deleted');
+    await tab.waitForText('The token for deploy was deleted');
     assert.equal((await api.send('GET', '/whoami')).status, 401);
   });
 
@@ -385,8 +387,8 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.signIn((await addUser(world, { sub, ...roles })).token, screen);
   }
   async function listButtons(screen: string, text: string): Promise<string[]> {
-    await tab.go(screen);
-    await tab.sees(text);
+    await tab.goTo(screen);
+    await tab.waitForText(text);
     await waitUntilLoaded(tab.page);
     return await tab.page.locator('main button:not(.chip)').allTextContents();
   }
@@ -404,27 +406,27 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
       'Rename or move…',
       'New pillar',
     ]);
-    await tab.sees('An editor for the whole estate can delete it');
+    await tab.waitForText('An editor for the whole estate can delete it');
     await activate('New collection');
     assert.deepEqual(await field('Below').locator('option').allTextContents(), ['web', 'web-shop']);
     await type('cart');
     await press('Enter');
     await tab.page.locator('h2', { hasText: 'web-shop / cart' }).waitFor();
-    await tab.go('overview');
-    await tab.sees('deleted uses in web-shop');
-    await tab.go('collections/web');
+    await tab.goTo('overview');
+    await tab.waitForText('deleted uses in web-shop');
+    await tab.goTo('collections/web');
     await activate('Rename or move…');
     await field('Display name').fill('Web');
     await press('Enter');
-    await tab.sees('The collection web was renamed');
+    await tab.waitForText('The collection web was renamed');
     assert.equal((await get('/collections/web')).name, 'Web');
     for (const [screen, subject] of Object.entries({
       'collections/db': 'db',
       tokens: 'tokens',
       minions: 'minions',
     })) {
-      await tab.go(screen);
-      await tab.sees(`Your role does not cover ${subject}`);
+      await tab.goTo(screen);
+      await tab.waitForText(`Your role does not cover ${subject}`);
     }
   });
 
@@ -435,15 +437,15 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     assert.deepEqual(await listButtons('minions?show=pending', 'new-2'), []);
     await tab.row('new-2').click();
     assert.deepEqual(await tab.page.locator('dialog button').allTextContents(), ['Close']);
-    await tab.go('');
-    await tab.sees("Your role does not cover other users' tokens");
+    await tab.goTo('');
+    await tab.waitForText("Your role does not cover other users' tokens");
 
     await signInAs('apps', buildScopedRoles({ name_prefixes: ['app_'] }), 'collections');
-    await tab.sees('Your role does not cover all pillars here');
+    await tab.waitForText('Your role does not cover all pillars here');
     assert.deepEqual(await listButtons('collections/web', 'app_port'), ['New pillar']);
 
     await signInAs('hosts', buildScopedRoles({ tgt_types: ['minion'] }), 'collections');
-    await tab.sees('Your role does not cover collections');
+    await tab.waitForText('Your role does not cover collections');
     assert.deepEqual(await listButtons('minions', 'db-1'), ['Register a minion…']);
 
     await signInAs(
@@ -454,12 +456,12 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await activate('Add a minion');
     await type('web-1');
     await press('Enter');
-    await tab.sees('Your role does not let you see what this minion gains');
+    await tab.waitForText('Your role does not let you see what this minion gains');
     await activate('Add');
-    await tab.sees('web-1 was added to db');
+    await tab.waitForText('web-1 was added to db');
     assert.deepEqual(await fetchCollections('web-1'), ['web-shop', 'db']);
     await tab.button('Delete…').click();
-    await tab.sees('It still has members');
+    await tab.waitForText('It still has members');
     await press('Escape');
   });
 
@@ -479,9 +481,9 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.button('Propose…').waitFor();
     await enter('Reason', 'Shops are databases');
     await activate('Propose…');
-    await tab.sees('Your change to the collection web-shop is not saved yet');
+    await tab.waitForText('Your change to the collection web-shop is not saved yet');
     await activate('Propose');
-    await tab.sees('1 change proposed, not saved');
+    await tab.waitForText('1 change proposed, not saved');
     assert.equal(await tab.page.getByRole('dialog').count(), 0);
     assert.equal((await get('/collections/web-shop')).parent_id, 'web');
     assert.match(JSON.stringify(await get('/proposals')), /Shops are databases/u);

@@ -27,8 +27,8 @@ const tab = await openTab(browser, world.stack.api.url);
 const { page } = tab;
 await tab.signIn(world.stack.secrets.adminToken);
 const open = (screen: string, text: string | RegExp) => async () => {
-  await tab.go(screen);
-  await tab.sees(text);
+  await tab.goTo(screen);
+  await tab.waitForText(text);
   await waitUntilLoaded(page);
 };
 await takeScreenshots({ 'empty-overview': open('overview', 'Get started') });
@@ -57,14 +57,14 @@ const bridge = world.bridge(await world.addMaster('salt-north'));
 const scenes = {
   tasks: open('system/tasks', 'Running'),
   async task() {
-    await tab.go('system/tasks');
+    await tab.goTo('system/tasks');
     await page.getByRole('link', { name: 'deploy' }).first().click();
-    await tab.sees('Pillarenv');
+    await tab.waitForText('Pillarenv');
   },
   events: open('system/events', 'shop:order.*'),
   'dead-letters': open('system/events/billing', 'order-1042'),
   async 'dead-letter'() {
-    await tab.go('system/events/billing');
+    await tab.goTo('system/events/billing');
     await tab.button('order-1042').click();
   },
   publisher: open('system/events/shop', 'is not declared'),
@@ -83,19 +83,19 @@ const scenes = {
   shops: open('collections/shops', 'payment_host'),
   tree: open(`${SHOP_SCREEN}?key=nginx`, 'timeout_s'),
   async move() {
-    await tab.go(`pillars/${pids.get('shops/db_password')}`);
+    await tab.goTo(`pillars/${pids.get('shops/db_password')}`);
     await tab.button('Move').click();
-    await tab.sees('It is in force on');
+    await tab.waitForText('It is in force on');
   },
   async rule() {
-    await tab.go('collections/shops');
+    await tab.goTo('collections/shops');
     await tab.button('Membership rule…').click();
     await page.getByRole('dialog').waitFor();
   },
   async override() {
-    await tab.go(`${SHOP_SCREEN}?key=nginx`);
+    await tab.goTo(`${SHOP_SCREEN}?key=nginx`);
     await tab.button('Set here for shop-1.example').click();
-    await tab.sees('timeout_s');
+    await tab.waitForText('timeout_s');
     await page.getByLabel('Value', { exact: true }).waitFor();
   },
   tokens: open('tokens', 'on-call'),
@@ -103,16 +103,16 @@ const scenes = {
   generations: open('activity?show=generations', 'failed'),
   empty: open('collections/fleet', 'No pillars here'),
   async preview() {
-    await tab.go(`${SHOP_SCREEN}?key=motd`);
+    await tab.goTo(`${SHOP_SCREEN}?key=motd`);
     await tab.button('Change').click();
     await page.getByLabel('Value', { exact: true }).fill('Closed on Monday');
     await tab.button('Preview').click();
-    await tab.sees('Would change');
+    await tab.waitForText('Would change');
   },
   ...createScenes(tab, pids),
   async denied() {
     await tab.signIn(scoped.token, SHOP_SCREEN);
-    await tab.sees('Your role does not cover');
+    await tab.waitForText('Your role does not cover');
   },
   async loading() {
     await page.route(/\/explain/u, () => {});
@@ -121,9 +121,9 @@ const scenes = {
   },
   async cut() {
     await world.stack.api.kill('SIGKILL');
-    await tab.go('minions');
-    await tab.sees('does not answer');
-    await tab.sees('Not live since');
+    await tab.goTo('minions');
+    await tab.waitForText('does not answer');
+    await tab.waitForText('Not live since');
   },
 };
 
@@ -137,9 +137,10 @@ if (canRotate) await system.beginRotation();
 await takeScreenshots({
   async system() {
     await open('system', canRotate ? 'rotation in progress' : 'Not running')();
-    for (let i = 0; i < 20; i++) await bridge.ask({ minionId: `edge-${i}.example`, pillarenv: 'auto' });
+    for (let i = 0; i < 20; i++)
+      await bridge.requestPillar({ minionId: `edge-${i}.example`, pillarenv: 'auto' });
     await page.locator('.from-masters.moving').waitFor();
-    await tab.sees('Last pillar');
+    await tab.waitForText('Last pillar');
     await page.emulateMedia({ colorScheme: 'dark' });
     await page.setViewportSize({ ...LAPTOP, width: 1200 });
     await page.locator('.diagram').screenshot({ path: path.join(dir, 'diagram.png') });
@@ -171,6 +172,6 @@ async function takeScreenshots(sceneGroup: Record<string, () => Promise<unknown>
     await page.setViewportSize(DESKTOP);
     await page.keyboard.press('Escape');
     if (name === 'preview') await tab.button('Discard').click();
-    console.log(name, ...tab.faults.splice(0));
+    console.log(name, ...tab.problems.splice(0));
   }
 }

@@ -58,11 +58,11 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
     async function confirm(action: string, reason: string, expectedText: string): Promise<void> {
       await form().getByLabel('Reason').fill(reason);
       await form().getByRole('button', { name: action, exact: true }).click();
-      await tab.sees(expectedText);
+      await tab.waitForText(expectedText);
     }
     async function undo(): Promise<void> {
       await tab.button('Undo').click();
-      await tab.sees('Undone');
+      await tab.waitForText('Undone');
     }
     async function copy(label: string): Promise<string> {
       await tab.button(label).click();
@@ -79,12 +79,12 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
     test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {
       const { pid } = await write.pillar(SITES, 'banner', 'hello');
       await write.pillar(SITES, 'taken', 'x');
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       await tab.button('Rename').click();
       await tab.page.getByLabel('New name').fill('taken');
       await confirm('Rename', '', 'sites already has a pillar named taken');
       await tab.page.getByLabel('New name').fill('gree\u200bting');
-      await tab.sees('contains an invisible character');
+      await tab.waitForText('contains an invisible character');
       await tab.page.getByLabel('New name').fill('greeting');
       await confirm('Rename', 'clearer', 'banner was renamed to greeting');
       assert.deepEqual(await fetchNewestFields(pid, 'name', 'reason'), ['greeting', 'clearer']);
@@ -92,12 +92,12 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await undo();
       assert.deepEqual(await fetchNewestFields(pid, 'name'), ['banner']);
 
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       await tab.button('Move').click();
       await tab.page.getByLabel('Move it to').fill('base');
-      await tab.sees('All minions will get this value');
+      await tab.waitForText('All minions will get this value');
       await tab.page.getByLabel('Move it to').fill('www');
-      await tab.sees(`Enter a full name, such as ${MASTER}/www-1`);
+      await tab.waitForText(`Enter a full name, such as ${MASTER}/www-1`);
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
       await confirm('Move', 'only here', 'banner was moved to www-1');
@@ -105,12 +105,12 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await undo();
       assert.deepEqual(await fetchNewestFields(pid, 'tgt_id'), ['sites']);
 
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       await tab.button('Delete').click();
-      await tab.sees('It is in force on 1 minion');
+      await tab.waitForText('It is in force on 1 minion');
       await confirm('Delete', 'unused', 'banner was deleted from sites');
       assert.deepEqual(await fetchNewestFields(pid, 'op', 'reason'), ['delete', 'unused']);
-      await tab.go('activity?show=deleted');
+      await tab.goTo('activity?show=deleted');
       await tab.page.getByRole('link', { name: 'banner' }).click();
       await tab.button('Restore').click();
       await confirm('Save', 'used after all', 'banner was put back');
@@ -123,7 +123,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
 
     test('deleting a pillar shows no error while its versions reload', async () => {
       const { page } = tab;
-      await tab.go(`pillars/${(await write.pillar(SITES, 'brief', 1n)).pid}`);
+      await tab.goTo(`pillars/${(await write.pillar(SITES, 'brief', 1n)).pid}`);
       await tab.button('Delete').click();
       await page.locator('.reach').waitFor();
       const checked = Promise.withResolvers<void>();
@@ -142,9 +142,9 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       const { pid } = await write.pillar({ tgt_type: 'collection', collection_id: 'fair' }, 'stand', 1n);
       await write.remove(pid);
       await callApi('DELETE', '/collections/fair', undefined, { 'if-match': '*' });
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       await tab.button('Restore').click();
-      await tab.sees('Put stand back for fair');
+      await tab.waitForText('Put stand back for fair');
       await confirm('Save', '', 'fair no longer exists. Recreate it first');
       await write.collection('fair');
       await confirm('Save', '', 'stand was put back');
@@ -153,7 +153,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
     test('the confirmation of a rotation names the pillar', async () => {
       const outline = { '!generate': { type: 'password' } };
       const { pid } = await callApi('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       await tab.button('Rotate').click();
       await confirm('Rotate for all its minions', '', 'cookie_key was rotated');
     });
@@ -161,7 +161,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
     test('a form does not act on a version that it has not shown', async () => {
       const { pid } = await write.pillar(SITES, 'raced', 'one');
       for (const action of ['Delete', 'Seal']) {
-        await tab.go(`pillars/${pid}`);
+        await tab.goTo(`pillars/${pid}`);
         await tab.button(action).click();
         await write.update(pid, action);
         await confirm(action, '', 'changed raced in the meantime');
@@ -173,7 +173,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       const { ssh_key, crlf_file } = await generateByteExactFiles();
       const text = ssh_key + crlf_file;
       const { pid } = await write.pillar(SITES, 'deploy_key', text);
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       assert.equal(await copy('Copy the value'), text);
       await tab.button('Seal').click();
       await confirm('Seal', 'it is a key', 'deploy_key is now a secret');
@@ -191,7 +191,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         site9: { listen: 8443n },
       });
       await write.update(pid, buildSites('/srv/new'));
-      await tab.go(`${WWW_SCREEN}?key=vhosts`);
+      await tab.goTo(`${WWW_SCREEN}?key=vhosts`);
       await tab.row('site9:root was /srv/old').waitFor();
       const site = page.getByRole('button', { name: /^site9 2 fields/u });
       assert.match((await site.textContent()) ?? '', /www-1 \+ sites$/u);
@@ -205,24 +205,24 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await tab.button('Show more of the 40').click();
       await page.getByRole('button', { name: /^site39/u }).waitFor();
       assert.deepEqual(await findAccessibilityProblems(page), []);
-      await tab.go(`pillars/${pid}`);
+      await tab.goTo(`pillars/${pid}`);
       assert.equal(
         await page.getByRole('list', { name: 'Changes' }).textContent(),
         'site9:root: "/srv/old" → "/srv/new"',
       );
       await page.keyboard.press('Control+k');
       await page.keyboard.insertText('=srv/site37');
-      await tab.sees('site37:root: "/srv/site37"');
+      await tab.waitForText('site37:root: "/srv/site37"');
       await page.keyboard.press('Escape');
     });
 
     test('a key in a mapping of 1,500 is found on the page and in the editor', async () => {
       const { page } = tab;
       const users = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`user${i}`, `uid-${i}`]));
-      await tab.go(`pillars/${(await write.pillar(SITES, 'users', users)).pid}`);
+      await tab.goTo(`pillars/${(await write.pillar(SITES, 'users', users)).pid}`);
       for (const query of ['USER1234', 'uid-1234']) {
         await page.getByLabel('Find a field').fill(query);
-        await tab.sees('1 of 1,500 fields');
+        await tab.waitForText('1 of 1,500 fields');
         assert.deepEqual(await page.locator('.field > span').allInnerTexts(), ['user1234', 'uid-1234']);
       }
       await tab.button('Change').click();
@@ -233,7 +233,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await page.keyboard.press('Escape');
       await page.locator('.cm-search').waitFor({ state: 'detached' });
       await page.keyboard.insertText('gid-');
-      await tab.sees('user1230: "uid-1230" → "gid-0"');
+      await tab.waitForText('user1230: "uid-1230" → "gid-0"');
       await tab.button('Find').click();
       await page.locator('.cm-search input:focus').waitFor();
       await tab.button('Discard draft').click();
@@ -251,7 +251,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       );
       await write.update(pid, 'db-7.fra.example');
       await page.setViewportSize({ width: 1366, height: 768 });
-      await tab.go(`minions/${MASTER}/till-1`);
+      await tab.goTo(`minions/${MASTER}/till-1`);
       await tab.row('db-7.fra.example').getByText('was').waitFor();
       const clippedTexts = await page.evaluate<
         string[]
@@ -280,7 +280,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         LONG_WAIT,
       );
       await tab.signIn((await addUser(world, { sub: 'clerk', roles: ['editor'] })).token, 'activity');
-      await tab.sees('generated 3 per-minion values of door:pin in kiosks');
+      await tab.waitForText('generated 3 per-minion values of door:pin in kiosks');
       assert.equal(await tab.page.locator('.event', { hasText: 'generated/' }).count(), 0);
       await write.remove(String(pid));
       await tab.signIn(world.stack.secrets.adminToken);
@@ -289,11 +289,11 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
 
     test('a link to a pillar that the minion lacks says so, and Back on a phone leads to the list', async () => {
       const { page } = tab;
-      await tab.go(`${WWW_SCREEN}?key=nope`);
-      await tab.sees('www-1 has no pillar nope');
+      await tab.goTo(`${WWW_SCREEN}?key=nope`);
+      await tab.waitForText('www-1 has no pillar nope');
       assert.equal(await tab.button(/^Put back/u).count(), 0);
       await page.setViewportSize(PHONE);
-      await tab.go(WWW_SCREEN);
+      await tab.goTo(WWW_SCREEN);
       await tab.row('vhosts').click();
       await page.locator('.why').waitFor();
       await page.goBack();
@@ -324,14 +324,14 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await callApi('PUT', `/masters/${MASTER}/minions/www-2`, { collections: [] }, { 'if-match': '*' });
       await callApi('DELETE', `/tokens/${(await addUser(world, { sub: 'leaver', roles: ['viewer'] })).id}`);
       await waitForAuditRecord('resource=tokens&verb=delete');
-      await tab.go('activity');
+      await tab.goTo('activity');
       for (const text of [
         /put back 1 pillar of collection sites.*Ticket 1/u,
         'imported pillars: 1 created, 0 updated',
         /changed minion www-2.*\(collections: sites → none\)/u,
         /deleted token \w+ \(user: leaver\)/u,
       ])
-        await tab.sees(text);
+        await tab.waitForText(text);
     });
 
     test('markup, invisible characters and bidirectional overrides are escaped on every screen', async () => {
@@ -351,10 +351,10 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         'activity',
         'overview',
       ]) {
-        await tab.go(screen);
-        await tab.sees('<b>n\\u200b');
-        await tab.sees('m\\u202etxt');
-        if (screen === 'activity') await tab.sees('created collection <i>c\\u200b');
+        await tab.goTo(screen);
+        await tab.waitForText('<b>n\\u200b');
+        await tab.waitForText('m\\u202etxt');
+        if (screen === 'activity') await tab.waitForText('created collection <i>c\\u200b');
         assert.doesNotMatch((await tab.page.textContent('#app')) ?? '', /[\u200b\u202e\u009b]/u, screen);
       }
     });
@@ -371,8 +371,8 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await waitForCard('Expires', 'The token for intern');
       await waitForCard('Health', 'No minion has received a pillar yet');
       await waitForCard('Changed in the last day', 'created fresh in base');
-      await tab.go('health');
-      await tab.sees('20 days to the next expiry');
+      await tab.goTo('health');
+      await tab.waitForText('20 days to the next expiry');
     });
 
     test('minions show their states, and the overview says that everything works once one is served', async () => {
@@ -381,7 +381,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         waitFor(
           `the state of ${minionId}`,
           async () => {
-            await bridge.ask({ minionId, pillarenv });
+            await bridge.requestPillar({ minionId, pillarenv });
             const { last_served_at, error } = await callApi('GET', `/masters/stated/minions/${minionId}`);
             return pillarenv === 'auto' ? last_served_at && !error : (error as Row).code === 'forbidden';
           },
@@ -389,15 +389,15 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         );
       await request('fine-1', 'auto');
       await request('lost-1', 'minion_id:fine-1;master:stated');
-      await tab.go('minions');
+      await tab.goTo('minions');
       await tab.row('fine-1').getByText('asked').waitFor();
       await tab.page.getByLabel('State', { exact: true }).selectOption('failed');
       await tab.row('fine-1').waitFor({ state: 'detached' });
       await tab.row(/lost-1.*Failed.*not meant for this minion/u).click();
-      await tab.sees('Its last request failed, so it got no pillar.');
+      await tab.waitForText('Its last request failed, so it got no pillar.');
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
-      await tab.sees('Everything is working', SURVEY_WAIT);
+      await tab.waitForText('Everything is working', SURVEY_WAIT);
       for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
         await callApi('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
@@ -415,24 +415,24 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         response.status() === 403 && refusedUrls.push(response.url());
       page.on('response', recordRefusal);
       await tab.signIn(token);
-      await tab.sees('Your collection: sites');
-      await tab.sees('created pin in sites');
+      await tab.waitForText('Your collection: sites');
+      await tab.waitForText('created pin in sites');
       for (const screen of ['overview', WWW_SCREEN, 'health', 'activity']) {
-        await tab.go(screen);
-        await tab.sees('Your role does not cover');
+        await tab.goTo(screen);
+        await tab.waitForText('Your role does not cover');
       }
       const listButtons = async (id: string) => {
-        await tab.go(`pillars/${id}`);
-        await tab.sees('Your role does not cover all minions');
+        await tab.goTo(`pillars/${id}`);
+        await tab.waitForText('Your role does not cover all minions');
         return await page.locator('.version :is(.row, .secret) > button').allInnerTexts();
       };
       assert.deepEqual(await listButtons(pid), ['Change', 'Delete']);
       assert.deepEqual(await listButtons((await write.pillar(ROOT, 'others', 1n)).pid), []);
       assert.deepEqual(await listButtons((await write.pillar(SITES, 'schedule', {})).pid), []);
-      await tab.go(`pillars/${(await write.pillar(SITES, 'movable', 1n)).pid}`);
+      await tab.goTo(`pillars/${(await write.pillar(SITES, 'movable', 1n)).pid}`);
       await tab.button('Move').click();
       await page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
-      await tab.sees('Your role does not cover any collection or minion with this name');
+      await tab.waitForText('Your role does not cover any collection or minion with this name');
       page.off('response', recordRefusal);
       assert.deepEqual(refusedUrls, []);
     });

@@ -64,7 +64,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
     };
     /** Returns the proposals on the signed-in user's overview. */
     async function listPendingProposals(): Promise<string[]> {
-      await tab.go('overview');
+      await tab.goTo('overview');
       await waitUntilLoaded(tab.page);
       const links = tab.page
         .getByRole('region', { name: 'Waiting for you' })
@@ -93,24 +93,24 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.equal(await tab.button('Emergency').count(), 0);
       assert.ok(await tab.button('Propose').isDisabled());
       await page.keyboard.press('Escape');
-      await tab.sees('Not done: this change is held by the protection prod.eu.');
+      await tab.waitForText('Not done: this change is held by the protection prod.eu.');
       assert.equal(await readEditorText(page), '<b>new</b>');
       await page.keyboard.press('Enter');
       await waitForHeldDialog();
       await reasonField().fill('ä'.repeat(501));
-      await tab.sees('at most 1000 bytes');
+      await tab.waitForText('at most 1000 bytes');
       await reasonField().fill(MARKUP);
       await page.keyboard.press('Enter');
-      await tab.sees('1 change proposed, not saved.');
+      await tab.waitForText('1 change proposed, not saved.');
       assert.equal(await tab.button('Undo').count(), 0);
       assert.doesNotMatch((await page.textContent('main')) ?? '', /new/u);
       assert.equal(await fetchValue('ntp'), 'old');
 
       await page.getByRole('link', { name: 'Open the proposal' }).click();
-      await tab.sees('Effects on 12 minions');
-      await tab.sees('For all 12 of prod');
+      await tab.waitForText('Effects on 12 minions');
+      await tab.waitForText('For all 12 of prod');
       await page.reload();
-      await tab.sees('needs 1 approval, and has 0');
+      await tab.waitForText('needs 1 approval, and has 0');
       proposal = page.url().split('#/')[1] ?? '';
       assert.equal(await page.textContent('h1'), `Proposals / ${MARKUP}`);
       assert.deepEqual(await page.locator('.diff > *').allTextContents(), [
@@ -123,10 +123,10 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
     test('the minion search says when its results may be incomplete', async () => {
       const search = tab.page.getByLabel('Find a minion');
       await search.fill('WEB-03');
-      await tab.sees(/are named in 1 row\. $/u);
+      await tab.waitForText(/are named in 1 row\. $/u);
       await search.fill('web-12');
-      await tab.sees('named in 0 rows. They may also be in 1 other row');
-      await tab.sees('may apply');
+      await tab.waitForText('named in 0 rows. They may also be in 1 other row');
+      await tab.waitForText('may apply');
     });
 
     test('a second person approves only the plan that is shown, and applies it', async () => {
@@ -134,11 +134,11 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await signIn('lead', 'proposals');
       await waitUntilLoaded(tab.page);
       assert.deepEqual(await listPendingProposals(), [`Approve: ${MARKUP}`]);
-      await tab.go('proposals');
+      await tab.goTo('proposals');
       await tab.row(MARKUP).waitFor();
       await tab.page.keyboard.press('j');
       await tab.page.keyboard.press('Enter');
-      await tab.sees('Effects on 12 minions');
+      await tab.waitForText('Effects on 12 minions');
       assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
       await tab.button('Approve and apply').click();
       await referToNtp('clock');
@@ -146,23 +146,23 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await tab.button('Approve and apply for 12 minions').click();
       assert.equal((await approval).status(), 412);
       await tab.page.locator('.sheets > :first-child:focus', { hasText: 'since you opened it' }).waitFor();
-      await tab.sees(/^clock$/u);
+      await tab.waitForText(/^clock$/u);
       assert.deepEqual((await callApi('GET', `/${proposal}`)).approvals, []);
       assert.equal(await fetchValue('ntp'), 'old');
       await tab.button('Approve').click();
-      await tab.sees('and has 1');
+      await tab.waitForText('and has 1');
 
       assert.deepEqual(await listPendingProposals(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
 
       await referToNtp('timer');
-      await tab.go(proposal);
-      await tab.sees('since lead approved it');
+      await tab.goTo(proposal);
+      await tab.waitForText('since lead approved it');
       assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.button('Approve').click();
       await tab.button('Apply').click();
       await tab.button('Apply for 12 minions').click();
-      await tab.sees('Applied by lead');
+      await tab.waitForText('Applied by lead');
       assert.equal(await fetchValue('ntp'), '<b>new</b>');
     });
 
@@ -178,9 +178,9 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await waitForHeldDialog();
       await reasonField().fill('Both');
       await tab.button('Propose').click();
-      await tab.sees('Your change to dns for prod');
+      await tab.waitForText('Your change to dns for prod');
       await tab.button('Propose').click();
-      await tab.sees('2 changes proposed, not saved.');
+      await tab.waitForText('2 changes proposed, not saved.');
       assert.equal(await tab.button('Save all').count(), 0);
       for (const [user, step, ending] of [
         ['author', 'Withdraw', 'Withdrawn'],
@@ -191,7 +191,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
         await tab.button(step).click();
         await reasonField().fill(MARKUP);
         await tab.button(step).click();
-        await tab.sees(new RegExp(`${ending} by ${user}, .*<img src=x>`, 'u'));
+        await tab.waitForText(new RegExp(`${ending} by ${user}, .*<img src=x>`, 'u'));
       }
       assert.deepEqual([await fetchValue('motd'), await fetchValue('dns')], ['old', 'old']);
     });
@@ -202,14 +202,14 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await reasonField().fill('Clocks drift');
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.button('Emergency').click();
-      await tab.sees('motd was saved');
+      await tab.waitForText('motd was saved');
       assert.equal(await fetchValue('motd'), 'urgent');
       await tab.button('Undo').click();
       await reasonField().fill('Back again');
       await tab.button('Propose').click();
-      await tab.sees('1 change proposed, not saved.');
+      await tab.waitForText('1 change proposed, not saved.');
 
-      await tab.go('proposals');
+      await tab.goTo('proposals');
       await tab.row('Clocks drift').waitFor();
       assert.deepEqual(await tab.page.locator('.offer b').allTextContents(), [
         ...['Clocks drift', 'timer', 'clock', 'Back again'],
@@ -221,18 +221,18 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await tab.row(/Both.*dns in collection prod/u).waitFor();
       await tab.page.getByLabel('Filter proposals').fill('');
       await tab.row('Clocks drift').click();
-      await tab.sees('An approver must acknowledge it');
+      await tab.waitForText('An approver must acknowledge it');
       assert.deepEqual(await listDecisions(), []);
       await signIn('lead', 'health');
       await tab.page.locator('.needs li', { hasText: 'Clocks drift' }).getByRole('link').click();
       await tab.page.locator('.diff ins', { hasText: 'urgent' }).waitFor();
       await tab.button('Acknowledge').click();
       await reasonField().press('Enter');
-      await tab.sees('Acknowledged by lead');
-      await tab.go(`pillars/${pids.get('motd')}`);
-      await tab.sees('night changed it in an emergency (review)');
-      await tab.go('activity');
-      await tab.sees('night changed motd in prod in an emergency (review)');
+      await tab.waitForText('Acknowledged by lead');
+      await tab.goTo(`pillars/${pids.get('motd')}`);
+      await tab.waitForText('night changed it in an emergency (review)');
+      await tab.goTo('activity');
+      await tab.waitForText('night changed motd in prod in an emergency (review)');
     });
 
     test('Activity tells proposals, held writes and emergencies from ordinary changes', async () => {
@@ -253,7 +253,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
         1,
       );
       await entry('author proposed to change dns').getByRole('link', { name: 'proposal' }).click();
-      await tab.sees(/(Withdrawn|Rejected) by/u);
+      await tab.waitForText(/(Withdrawn|Rejected) by/u);
     });
 
     test('a user on call can save what a schema refuses, and the emergency names the skipped check', async () => {
@@ -263,8 +263,8 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await dialog('Refused by a schema').waitFor();
       await reasonField().fill('Resolver down');
       await tab.button('Emergency').click();
-      await tab.sees('dns was saved');
-      await tab.go('proposals');
+      await tab.waitForText('dns was saved');
+      await tab.goTo('proposals');
       await tab.row('Resolver down').click();
       await tab.page.getByLabel('Skipped checks').getByText('more than 8 characters').waitFor();
     });
@@ -275,7 +275,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       const { token } = await addUser(world, { sub: 'reader', roles: ['secret-reader'] });
       await tab.signIn(token, `proposals/${id}`);
       await tab.button('Reveal for 30 s').click();
-      await tab.sees('root may log in');
+      await tab.waitForText('root may log in');
     });
 
     test('a proposed change to a long text shows only the changed line and its context', async () => {
@@ -289,7 +289,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       const value = text.replace('app30:8080', 'app30:9090');
       const { id } = await callApi('PUT', `/pillars/${pid}?propose=true`, { value }, headers);
       await signIn('lead', `proposals/${id}`);
-      await tab.sees('… 26 unchanged lines');
+      await tab.waitForText('… 26 unchanged lines');
       assert.deepEqual(await tab.page.locator('.diff > :is(del, ins)').allTextContents(), [
         'server app30:8080;',
         'server app30:9090;',
@@ -303,7 +303,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       const pillar = { ...PROD, collection_id: 'bench', name: 'key', outline };
       const { id } = await callApi('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
       await signIn('lead', `proposals/${id}`);
-      await tab.sees('the effects do not show all of them');
+      await tab.waitForText('the effects do not show all of them');
       assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
     });
 
@@ -313,11 +313,11 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await reasonField().fill(MARKUP);
       assert.equal(await fetchValue('size'), 'old');
       await tab.button('Save').last().click();
-      await tab.sees('size was saved');
+      await tab.waitForText('size was saved');
       const { items } = await callApi('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
       assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
       await save('scoped', 'size', 'small');
-      await tab.sees('size was saved');
+      await tab.waitForText('size was saved');
     });
 
     test('"Save all" keeps the link to a proposal when a later draft is not saved', async () => {
@@ -332,7 +332,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await waitForHeldDialog();
       await reasonField().fill('First');
       await tab.button('Propose').click();
-      await tab.sees('Your change to dns for prod');
+      await tab.waitForText('Your change to dns for prod');
       await tab.button('Cancel').click();
       await tab.page.getByRole('link', { name: 'Proposed: motd for prod' }).waitFor();
       await tab.button('Discard').click();
@@ -345,14 +345,14 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       ];
       for (const layer of layers)
         await callApi('POST', '/pillars?emergency=true', layer, { 'colonnade-reason': 'Limits' });
-      await tab.go(`${WEB_SCREEN}?key=limits`);
+      await tab.goTo(`${WEB_SCREEN}?key=limits`);
       await tab.button('Set here for web-01').click();
       await field().fill('soft: 5');
       await tab.button('Propose for 1 minion…').click();
       await waitForHeldDialog();
       await reasonField().fill('Merge');
       await tab.button('Propose').click();
-      await tab.sees('Save this draft again once the proposal is applied');
+      await tab.waitForText('Save this draft again once the proposal is applied');
       await tab.button('Discard draft').click();
     });
 
@@ -369,9 +369,9 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await waitUntilLoaded(tab.page);
       assert.ok((await listPendingProposals()).includes('Approve: Overtaken'));
       await set('emergency=true', 'fast', 'Faster');
-      await tab.go('proposals');
+      await tab.goTo('proposals');
       await tab.row(/Overtaken\s*outdated/u).click();
-      await tab.sees('It cannot be applied');
+      await tab.waitForText('It cannot be applied');
       await tab.page.locator('.diff ins', { hasText: 'slow' }).waitFor();
       assert.deepEqual(await listDecisions(), ['Reject']);
       assert.ok(!(await listPendingProposals()).includes('Approve: Overtaken'));
@@ -385,8 +385,8 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       const url = `/masters/${MASTER}/minions/joiner?propose=true`;
       const { id } = await callApi('PUT', url, { collections: ['prod'] }, headers);
       await signIn('lead', `proposals/${id}`);
-      await tab.sees(`${MASTER}/joiner joins prod.`);
-      await tab.sees('Pillars of 1 newly protected minion');
+      await tab.waitForText(`${MASTER}/joiner joins prod.`);
+      await tab.waitForText('Pillars of 1 newly protected minion');
       const row = tab.page.getByLabel('Newly protected minions').locator('li', { hasText: 'sudoers' });
       assert.deepEqual(await row.locator('ins, a').allTextContents(), ['"intern"', `${MASTER}/joiner`]);
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);
@@ -401,7 +401,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
     test('collections, pillars and the editor show their safeguards before anything is saved', async () => {
       const { page } = tab;
       const readScreenSafeguards = async (screen: string) => {
-        await tab.go(screen);
+        await tab.goTo(screen);
         return await readSafeguards('.title .safeguards');
       };
       await signIn('author', 'overview');
@@ -420,9 +420,9 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.doesNotMatch(motd, /Schema|SSH/u);
       await readScreenSafeguards(`pillars/${pids.get('dns')}`);
       await page.getByText('Defined in base').click();
-      await tab.sees('"maxLength": 8');
+      await tab.waitForText('"maxLength": 8');
       assert.deepEqual(await findAccessibilityProblems(page), []);
-      await tab.go(`${WEB_SCREEN}?key=motd`);
+      await tab.goTo(`${WEB_SCREEN}?key=motd`);
       await tab.button('Set here for web-01').click();
       await page.getByLabel('Outcome').getByText('prod.eu requires 1 approval').waitFor();
     });
@@ -440,7 +440,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       tab.page.on('response', recordRefusal);
       await signIn('scoped', 'collections/bench');
       assert.match(await readSafeguards(), /^Schema\s+Values are checked for size\.$/u);
-      await tab.go(`pillars/${pids.get('size')}`);
+      await tab.goTo(`pillars/${pids.get('size')}`);
       assert.match(await readSafeguards(), /^Schema\s+Defined in bench$/u);
       tab.page.off('response', recordRefusal);
       assert.deepEqual(refusedUrls, []);
@@ -452,12 +452,12 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await save('author', 'size', 'far too large');
       await ownerDialog.getByLabel('Reason').fill('Ticket 7');
       await ownerDialog.getByLabel('Reason').press('Enter');
-      await tab.sees('more than 8 characters');
+      await tab.waitForText('more than 8 characters');
       await field().fill('huge');
       await tab.button(/^Save for/u).click();
       assert.equal(await ownerDialog.getByLabel('Reason').inputValue(), 'Ticket 7');
       await ownerDialog.getByLabel('Reason').press('Enter');
-      await tab.sees('size was saved');
+      await tab.waitForText('size was saved');
       await tab.page.locator('.version q', { hasText: 'Ticket 7' }).waitFor();
     });
 
@@ -490,7 +490,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await keyboard.press('Enter');
       await keyboard.focused(tab.button('Approve and apply for 12 minions')).waitFor();
       await keyboard.press('Enter');
-      await tab.sees('Applied by lead');
+      await tab.waitForText('Applied by lead');
       await keyboard.focused(page.locator('main, main *')).waitFor();
       await waitForCount(waitingCount - 1);
     });
@@ -505,8 +505,8 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await signIn('lead', `proposals/${id}`);
       await tab.button('Approve and apply').click();
       await tab.page.locator('form.confirm .main').click();
-      await tab.sees(/Approved, but not applied: .*secret:reveal/u);
-      await tab.sees('and has 1');
+      await tab.waitForText(/Approved, but not applied: .*secret:reveal/u);
+      await tab.waitForText('and has 1');
       assert.deepEqual(await listDecisions(), ['Reject']);
       assert.equal((await callApi('GET', `/proposals/${id}`)).state, 'open');
     });
@@ -517,9 +517,9 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
         (route) => route.fulfill({ status: 404, json: { detail: 'there is no such path' } }),
       );
       await save('author', 'size', 'medium');
-      await tab.sees('size was saved');
-      await tab.go('proposals');
-      await tab.sees('This pillar-api does not support proposals');
+      await tab.waitForText('size was saved');
+      await tab.goTo('proposals');
+      await tab.waitForText('This pillar-api does not support proposals');
       await tab.page.unrouteAll({ behavior: 'wait' });
     });
   });

@@ -68,7 +68,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await tabTo(getEditorField(page));
   await type('host: db-1\npassword: !secret hunter2\nport: 5432');
   await activate('Save for 1 minion');
-  await tab.sees('db was created for web');
+  await tab.waitForText('db was created for web');
   const shared = { host: 'db-1', password: 'hunter2', port: 5432 };
   assert.deepEqual((await fetchMinionPillar())?.db, shared);
 
@@ -83,13 +83,13 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   for (const _ of '5432') await press('Backspace');
   await type('6432');
   await activate(/^Save for/u);
-  await tab.sees(`db was created for ${MINION}`);
+  await tab.waitForText(`db was created for ${MINION}`);
   // The message stays open while it has the focus.
   await tabTo(tab.button('Undo'));
   assert.deepEqual((await fetchMinionPillar())?.db, { ...shared, port: 6432 });
 
   await press('Enter');
-  await tab.sees('Undone');
+  await tab.waitForText('Undone');
   assert.deepEqual((await fetchMinionPillar())?.db, shared);
-  assert.deepEqual(tab.faults, []);
+  assert.deepEqual(tab.problems, []);
 });

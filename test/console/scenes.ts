@@ -3,10 +3,10 @@ import { readEditorText } from './editor.ts';
 import { DESK_SCREEN, SHOP_SCREEN, VAULT_SCREEN } from './estate.ts';
 
 /** Every screen of the `fillShopEstate` estate after `holdBackValue`, for screenshots and accessibility checks. */
-export function createScenes({ page, go, button, sees }: ConsoleTab, pids: Map<string, string>) {
+export function createScenes({ page, goTo, button, waitForText }: ConsoleTab, pids: Map<string, string>) {
   const open = async (screen: string, text: string | RegExp) => {
-    await go(screen);
-    await sees(text);
+    await goTo(screen);
+    await waitForText(text);
     await waitUntilLoaded(page);
   };
   return {
@@ -15,16 +15,16 @@ export function createScenes({ page, go, button, sees }: ConsoleTab, pids: Map<s
     past: () =>
       open(`${SHOP_SCREEN}?at=${new Date(Date.now() - 6 * 3_600_000).toISOString()}`, 'Differs from now'),
     async 'put-back'() {
-      await go(`${SHOP_SCREEN}?key=payment_host`);
+      await goTo(`${SHOP_SCREEN}?key=payment_host`);
       await button(/^Put back/u).click();
-      await sees('Save for 24 minions');
+      await waitForText('Save for 24 minions');
     },
     async edit() {
-      await go(`pillars/${pids.get('shops/nginx')}`);
+      await goTo(`pillars/${pids.get('shops/nginx')}`);
       await button('Change').click();
       const field = page.getByLabel('Value', { exact: true });
       await field.fill((await readEditorText(page)).replace('16', '32'));
-      await sees('Get this value');
+      await waitForText('Get this value');
     },
     policies: () => open(`${DESK_SCREEN}?show=policies`, /Legal notice.*Discarded/u),
     definitions: () => open(`${DESK_SCREEN}?q=l&key=directive/legal`, 'Policy definitions'),
@@ -37,7 +37,7 @@ export function createScenes({ page, go, button, sees }: ConsoleTab, pids: Map<s
       await open('pillars/unknown', 'Could not find');
       await page.keyboard.press('Control+k');
       await page.getByRole('combobox', { name: 'Search' }).fill('d');
-      await sees('db_host');
+      await waitForText('db_host');
     },
     async account() {
       await open('pillars/unknown', 'Could not find');
@@ -47,7 +47,7 @@ export function createScenes({ page, go, button, sees }: ConsoleTab, pids: Map<s
     async 'sign-in'() {
       await button(/^Account/u).click();
       await button('Sign out').click();
-      await sees('API token');
+      await waitForText('API token');
     },
   };
 }

@@ -39,12 +39,12 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
     await tab.signIn(system.world.stack.secrets.adminToken);
     await waitUntilLoaded(tab.page);
   });
-  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  afterEach(() => assert.deepEqual(tab.problems.splice(0), []));
   after(() => resources.disposeAsync());
 
   test('a publisher shows its events, refusals, subscribers and hosts', async () => {
     await shop.call('POST /events', { id: '<i>odd</i>', type: 'order.lost' });
-    await tab.go('system/events/shop');
+    await tab.goTo('system/events/shop');
     await waitForRegionText('Recent events', /fifth.*second.*<b>first<\/b>/u);
     await waitForRegionText('Refused events', /<i>odd<\/i>.*"order.lost" is not declared/u);
     await waitForRegionText('Subscribers', 'billing');
@@ -56,7 +56,7 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
     const data = '{"big":9007199254740993,"html":"<img src=x>"}';
     await shop.call('POST /events', `{"id":"wanted","type":"cart.filled","data":${data}}`);
     for (let i = 0; i < 10; i++) await shop.call('POST /events', { id: `cart-${i}`, type: 'cart.filled' });
-    await tab.go('system/events/shop');
+    await tab.goTo('system/events/shop');
     await tab.button('Look further back').click();
     await waitForRegionText('Recent events', /cart-9.*cart-0.*wanted.*second/u);
     await tab.page.getByLabel('Find by ID, type or subject').fill('WANT');
@@ -67,7 +67,7 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
   });
 
   test('Activity names the service that a host enrolled for', async () => {
-    await tab.go('activity');
+    await tab.goTo('activity');
     await tab.page
       .locator('.event', { hasText: 'A host enrolled for service shop' })
       .getByRole('link')
@@ -79,7 +79,7 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
     const { token } = await addUser(system.world, { sub: 'viewer', roles: ['viewer'] });
     await tab.signIn(token, 'system/events/billing');
     await waitForRegionText('Dead letters', /5.*Your role does not cover dead letters/u);
-    await tab.go('system/events/shop');
+    await tab.goTo('system/events/shop');
     await waitForRegionText('Recent events', 'Your role does not cover');
     await waitForRegionText('Hosts', 'Enrolled');
     assert.equal(await tab.page.locator('main button').count(), 0);
@@ -114,8 +114,8 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
     const warnings = [...findings.map(({ text }) => text), 'From an older process.'];
     const json = { ...(await system.admin('GET /health')), problems: [], warnings, findings };
     await tab.page.route('**/health', (route) => route.fulfill({ json }));
-    await tab.go('health');
-    await tab.sees('From an older process.');
+    await tab.goTo('health');
+    await tab.waitForText('From an older process.');
     const links = await tab.page.locator('.needs a').all();
     assert.deepEqual(await Promise.all(links.map((link) => link.getAttribute('href'))), [
       '#/system/events/billing',

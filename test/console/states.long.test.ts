@@ -17,9 +17,9 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
     world = resources.use(await startTestStack());
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
-    await tab.sees('No minions yet');
+    await tab.waitForText('No minions yet');
   });
-  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  afterEach(() => assert.deepEqual(tab.problems.splice(0), []));
   after(() => resources.disposeAsync());
 
   test('each screen of an empty estate says what to do', async () => {
@@ -32,13 +32,13 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
       'activity?user=nobody': 'Try fewer filters',
       health: 'Nothing needs attention',
     })) {
-      await tab.go(screen);
-      await tab.sees(text);
+      await tab.goTo(screen);
+      await tab.waitForText(text);
     }
     await world.addMaster(MASTER);
     await createEstateWriter(world.api).minion(MASTER, 'shop-1.example', []);
-    await tab.go(SHOP_SCREEN);
-    await tab.sees('This minion gets no pillar');
+    await tab.goTo(SHOP_SCREEN);
+    await tab.waitForText('This minion gets no pillar');
   });
 
   test('a loading screen keeps its title and columns, and offers a retry after an error', async () => {
@@ -56,11 +56,11 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
         ({ pathname }) => pathname.endsWith(route),
         (heldRoute) => abortGate.promise.then(() => heldRoute.abort()),
       );
-      await tab.go(screen);
+      await tab.goTo(screen);
       await page.getByLabel(`Loading ${subject}`).waitFor();
       assert.match((await page.textContent('main')) ?? '', remainingText);
       abortGate.resolve();
-      await tab.sees(`Could not load ${subject}`);
+      await tab.waitForText(`Could not load ${subject}`);
       await tab.button('Try again now').waitFor();
       await page.unrouteAll({ behavior: 'wait' });
     }
@@ -68,7 +68,7 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
 
   test("a token for a master's inventories says so in place of its roles", async () => {
     await world.api.call('POST', '/tokens', fromPlain({ sub: 'sender', inventories_of: MASTER }));
-    await tab.go('tokens');
+    await tab.goTo('tokens');
     await tab.row(`inventories of ${MASTER}`).waitFor();
   });
 
@@ -80,16 +80,16 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
       { daysAgo: 2, keys },
       { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] },
     ]);
-    await tab.go('minions');
+    await tab.goTo('minions');
     await tab.row('(re-keyed)').waitFor();
     await tab.page.getByLabel('Host', { exact: true }).selectOption('Gone');
     await tab.row('rebuilt-1').waitFor({ state: 'detached' });
     await tab.row('(gone)').click();
-    await tab.sees('Its Salt key has been gone since');
-    await tab.go('minions/old/rebuilt-1');
-    await tab.sees('Its Salt key changed on');
+    await tab.waitForText('Its Salt key has been gone since');
+    await tab.goTo('minions/old/rebuilt-1');
+    await tab.waitForText('Its Salt key changed on');
     // The following tests count the estate's minions.
-    await tab.go('tokens');
+    await tab.goTo('tokens');
     const admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
     for (const id of keys) await sendOk(admin, `DELETE /masters/old/minions/${id}`, undefined, IF_MATCH_ANY);
     await sendOk(admin, 'DELETE /masters/old', undefined, IF_MATCH_ANY);

@@ -132,8 +132,8 @@ export async function startSystem() {
       // A graceful stop would wait for the node.
       resources.defer(() => rotator.kill());
       await plane.cluster.apply('common-tls', plane.spec({ restart: { minimumWaitSeconds: 600 } }));
-      await plane.cluster.until('common-tls', 'Ready', 'True Rotated');
-      await plane.cluster.setSecret('ingress', plane.newMaterial('second'));
+      await plane.cluster.waitForCondition('common-tls', 'Ready', 'True Rotated');
+      await plane.cluster.setSecret('ingress', plane.createMaterial('second'));
       return rotator;
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),

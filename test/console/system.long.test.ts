@@ -40,11 +40,11 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
     tab.page.setDefaultTimeout(90_000);
     await signInAsAdmin('');
   });
-  afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
+  afterEach(() => assert.deepEqual(tab.problems.splice(0), []));
   after(() => resources.disposeAsync());
 
   test('an empty installation offers the first step, and says how to add what is missing', async () => {
-    await tab.sees('colonnade master create NAME');
+    await tab.waitForText('colonnade master create NAME');
     assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await follow('see what is running');
     for (const name of [
@@ -60,18 +60,18 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
     await waitForBoxText('masters', 'Not set up');
     await waitForBoxText('tls-rotator', 'Not running');
     await follow(/^tls-rotator/u);
-    await tab.sees('colonnade start --kubeconfig FILE');
-    await tab.go('activity?show=deleted');
-    await tab.sees('Nothing has happened here yet');
+    await tab.waitForText('colonnade start --kubeconfig FILE');
+    await tab.goTo('activity?show=deleted');
+    await tab.waitForText('Nothing has happened here yet');
   });
 
   test('a master is unknown until it gets a pillar, and its requests are counted', async () => {
     const bridge = system.world.bridge(await system.world.addMaster(MASTER));
-    await tab.go('system');
+    await tab.goTo('system');
     await waitForBoxText('masters', 'Unknown');
     await waitForBoxText('pillar-merger', /Working0 requests$/u);
     for (const minionId of ['shop-1.example', 'db-1.example'])
-      await bridge.ask({ minionId, pillarenv: 'auto' });
+      await bridge.requestPillar({ minionId, pillarenv: 'auto' });
     await waitForBoxText('pillar-merger', '2 requests +2');
     await waitForBoxText('masters', 'Working');
     await tab.page.locator('.from-masters.moving').waitFor();
@@ -90,7 +90,7 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
       await press('Tab');
     }
     for (const [index, link] of links.entries()) {
-      await tab.go(link);
+      await tab.goTo(link);
       await tab.page.getByRole('region', { name: titles[index]?.trim(), exact: true }).waitFor();
       assert.equal(await tab.page.locator('.views [aria-current]').count(), 1, link);
     }
@@ -98,25 +98,25 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
 
   test('a task shows its state, its minions and its pillars', async () => {
     await system.addTasks();
-    await tab.go('system/tasks?show=running');
-    await tab.sees(/^1 task$/u);
+    await tab.goTo('system/tasks?show=running');
+    await tab.waitForText(/^1 task$/u);
     await follow('deploy');
-    await tab.sees(/^auto,task:/u);
-    await tab.sees(`minion on ${MASTER}`);
-    await tab.sees('2026.11.3');
+    await tab.waitForText(/^auto,task:/u);
+    await tab.waitForText(`minion on ${MASTER}`);
+    await tab.waitForText('2026.11.3');
     await tab.button('Copy the pillarenv').waitFor();
     assert.doesNotMatch(await tab.page.content(), /correct horse/u);
     await activate('Reveal for 30 s');
-    await tab.sees('correct horse');
+    await tab.waitForText('correct horse');
     assert.deepEqual(await findAccessibilityProblems(tab.page), []);
-    await tab.go('activity');
+    await tab.goTo('activity');
     await tab.page.locator('.event', { hasText: 'the state of task' }).getByRole('link').first().click();
     await tab.page.getByRole('heading', { name: 'Tasks / deploy' }).waitFor();
   });
 
   test('the diagram leads to a dead letter', async () => {
     await system.addDeadLetters(['first']);
-    await tab.go('system');
+    await tab.goTo('system');
     await waitForBoxText('exchange', 'Needs attention');
     await follow(/^Exchange/u);
     await follow('Open billing');
@@ -128,18 +128,18 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
     const pillar = { tgt_type: 'root', name: 'optional', value: 1 };
     const headers = { 'colonnade-reason': 'Tomorrow' };
     assert.equal((await system.admin('POST /pillars?propose=true', pillar, headers)).status, 202);
-    await tab.go('overview');
-    await tab.sees('Apply: Tomorrow');
+    await tab.goTo('overview');
+    await tab.waitForText('Apply: Tomorrow');
   });
 
   test("on a phone, Activity folds its filters away, and a minion's scopes keep their headings", async () => {
     await tab.page.setViewportSize(PHONE);
-    await tab.go('activity');
+    await tab.goTo('activity');
     await waitUntilLoaded(tab.page);
     assert.equal(await tab.page.getByLabel('User').isVisible(), false);
     await tab.button('Filters').click();
     await tab.page.getByLabel('User').waitFor();
-    await tab.go(`minions/${MASTER}/shop-1.example`);
+    await tab.goTo(`minions/${MASTER}/shop-1.example`);
     await tab.page.locator('.cols').getByRole('link', { name: 'base' }).waitFor();
     await tab.page.setViewportSize(DESKTOP);
   });
@@ -147,7 +147,7 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
   test("both buttons start a generation, which names its minions and marks a hook's warning", async () => {
     await writeHook(system.world, 'echo "slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
     await writeHook(system.world, 'test "$RUDDER_NODE_ID" != db-1.example', GATE_HOOK);
-    await tab.go('system/generations');
+    await tab.goTo('system/generations');
     const fetchLastGeneration = async () => (await system.admin('GET /generations/current')).last;
     for (const [name, all] of [
       ['Update policies', false],
@@ -181,7 +181,7 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
     );
     const lines = (hasText: string) => tab.page.locator('.event', { hasText });
     for (const screen of ['overview', 'activity']) {
-      await tab.go(screen);
+      await tab.goTo(screen);
       await lines('cluster prod admin changed IngressTLS common-tls').waitFor();
       assert.equal(await lines('sent an inventory').count(), 1, screen);
       assert.equal(await lines('lease').count(), 0, screen);
@@ -194,15 +194,15 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
   });
 
   test('a failing audit webhook shows its last error, while the log keeps working', async () => {
-    await tab.go('system');
+    await tab.goTo('system');
     await waitForBoxText('audit-webhook', 'Working');
     system.receiver.audit = 503;
     await waitForBoxText('audit-webhook', /Needs attention|Urgent problem/u);
     await waitForBoxText('audit-log', 'Working');
     await follow(/^Audit webhook/u);
-    await tab.sees(/Last error: .*503/u);
+    await tab.waitForText(/Last error: .*503/u);
     system.receiver.audit = 200;
-    await tab.sees(/The latest \d+ records match/u);
+    await tab.waitForText(/The latest \d+ records match/u);
   });
 
   test('a viewer gets no buttons, and a narrow role gets a message', async () => {
@@ -210,10 +210,10 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
       (await addUser(system.world, { sub: 'viewer', roles: ['viewer'] })).token,
       'system/generations',
     );
-    await tab.sees('Your role does not cover starting a generation');
+    await tab.waitForText('Your role does not cover starting a generation');
     const narrow = { sub: 'narrow', scoped_roles: [{ role: 'viewer', tgt_types: ['root'] }] };
     await tab.signIn((await addUser(system.world, narrow)).token, 'system');
-    await tab.sees('Your role does not cover the state of the installation');
+    await tab.waitForText('Your role does not cover the state of the installation');
   });
 
   test('a rotation is shown node by node, until tls-rotator dies', { skip: nodesSkipReason }, async () => {
@@ -226,13 +226,13 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
     await waitUntilLoaded(tab.page);
     assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await rotator.kill();
-    await tab.go('system');
+    await tab.goTo('system');
     await waitForBoxText('tls-rotator', 'Not responding');
   });
 
   test("the API's reference has the console's font", async () => {
     await tab.page.goto(`${system.world.stack.api.url}/docs`);
-    await tab.sees(/^Operations: \d+/u);
+    await tab.waitForText(/^Operations: \d+/u);
     assert.equal(await tab.page.evaluate("document.fonts.load('14px Hyper').then((all) => all.length)"), 1);
   });
 

@@ -130,8 +130,8 @@ function describeCall(
     uri: route,
     status: 200,
   } as const;
-  const { deed, object, where, rest } = describeAuditAction({ ...record, ...overrides });
-  return [deed, object].filter(Boolean).join(' ') + where + rest;
+  const { action, object, where, rest } = describeAuditAction({ ...record, ...overrides });
+  return [action, object].filter(Boolean).join(' ') + where + rest;
 }
 
 test('an audit record is described in plain words', () => {
@@ -197,13 +197,13 @@ test('a move or a rename names both ends, whether the entry comes from the audit
     buildVersion('banner', 'web-9'),
   ];
   const formatEntry = (...args: Parameters<typeof describeEntry>) => {
-    const { deed, object, where } = describeEntry(...args);
-    return `${deed} ${object}${where}`;
+    const { action, object, where } = describeEntry(...args);
+    return `${action} ${object}${where}`;
   };
-  const pillarEntry = { deed: 'changed', object: 'banner', clock: 7 };
-  for (const entry of [pillarEntry, { deed: 'renamed', object: 'motd', isMove: true }])
+  const pillarEntry = { action: 'changed', object: 'banner', clock: 7 };
+  for (const entry of [pillarEntry, { action: 'renamed', object: 'motd', isMove: true }])
     assert.equal(formatEntry(entry, renamed, first), 'renamed motd to banner in db');
-  for (const entry of [pillarEntry, { deed: 'moved', object: 'banner', place: 'db', isMove: true }])
+  for (const entry of [pillarEntry, { action: 'moved', object: 'banner', place: 'db', isMove: true }])
     assert.equal(formatEntry(entry, moved, renamed), 'moved banner from db to web-9');
   assert.equal(formatEntry(pillarEntry, moved, first), 'moved motd from db to web-9 as banner');
   assert.equal(formatEntry({ ...pillarEntry, place: 'db' }), 'changed banner in db');

@@ -18,7 +18,7 @@ describe('containers on a host', { skip, timeout: 2_400_000 }, () => {
     await buildBaseImages();
     site = await startSite(3, [], CGROUP_CONTROLLERS);
     [, host] = site.hosts.all;
-    await site.describeAs({
+    await site.writeSiteConfig({
       hosts: [host.address],
       image: IMAGES.colonnade,
       images: { nats: IMAGES.servers, redis: IMAGES.servers, proxy: IMAGES.servers },
@@ -29,12 +29,12 @@ describe('containers on a host', { skip, timeout: 2_400_000 }, () => {
   after(() => site?.[Symbol.asyncDispose]());
 
   test('the Dockerfile builds an image that runs the CLI', async () => {
-    await startDockerEngine(site, host, await buildImages(site.operator.at('')));
+    await startDockerEngine(site, host, await buildImages(site.operator.resolvePath('')));
     assert.match(await host.sh(`docker run --rm --read-only --network none ${IMAGES.colonnade}`), /pillar/u);
   });
 
   test('apply quotes a version of Compose that is not a number', async () => {
-    await site.operator.refused(
+    await site.operator.assertRefused(
       'colonnade deploy apply',
       /version is unknown \("Docker Compose version dev"\)/u,
     );
@@ -47,7 +47,7 @@ colonnade minion set salt-east web-1
 colonnade pillar create nginx --root --as json --value '{"workers": 2}'
 colonnade pillar create nginx --minion web-1 --master salt-east --as json --value '{"workers": 8}'
 printf first | colonnade pillar create password --root --secret`);
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
     const { nginx, password } = await compileInSalt(site.operator, 'salt-east', 'web-1');
     assert.deepEqual({ nginx, password }, { nginx: { workers: 8 }, password: 'first' });
     assert.match(
@@ -60,7 +60,7 @@ printf first | colonnade pillar create password --root --secret`);
   test('a backup passes its drill, and doctor passes', async () => {
     await site.operator.run('colonnade backup create monday');
     assert.match(await site.operator.run('colonnade backup drill monday'), /^decrypted +[1-9]$/mu);
-    assert.match(await site.untilRuns('colonnade doctor'), /^ok +proven backup/mu);
+    assert.match(await site.retryCommand('colonnade doctor'), /^ok +proven backup/mu);
   });
 
   test('everything comes back after the engine restarts', async () => {
@@ -70,8 +70,8 @@ printf first | colonnade pillar create password --root --secret`);
         .split('\n');
     const earlier = await readStartTimes();
     await host.sh('systemctl restart docker');
-    await site.untilSaltGets('first');
-    await site.untilRuns('colonnade doctor');
+    await site.waitForSaltPassword('first');
+    await site.retryCommand('colonnade doctor');
     const later = await readStartTimes();
     assert.equal(later.filter((start) => !earlier.includes(start)).length, earlier.length);
   });

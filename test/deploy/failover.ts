@@ -29,7 +29,7 @@ export function findLeader(runners: readonly SimulatedHost[]): Promise<Simulated
 
 /** Returns a function that reads from one host's API, which is cheaper than running the CLI. */
 async function createApiReader({ operator }: Site, host: SimulatedHost) {
-  const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
+  const read = (name: string) => readFile(operator.resolvePath(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const headers = { authorization: `Bearer ${token.trim()}` };
   return <Body>(path: string) =>
@@ -120,7 +120,7 @@ colonnade pillar create motd ${formatMinionFlags('served')} --value accepted`);
     const measureResumeMs = (step: Promise<unknown>) => step.then(() => Date.now() - lostAtMs);
     const leaderElected = findLeader([standby]);
     // A write that fails during the failover may still have been stored.
-    const changed = site.untilRuns(
+    const changed = site.retryCommand(
       `colonnade pillar get motd ${formatMinionFlags('changed')} || colonnade pillar create motd ${formatMinionFlags('changed')} --value new`,
     );
     const canStart = Promise.all([leaderElected, changed]);
@@ -141,7 +141,7 @@ colonnade pillar create motd ${formatMinionFlags('served')} --value accepted`);
   }
 
   async function assertNothingLost(): Promise<void> {
-    await operator.refused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
+    await operator.assertRefused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
     await operator.run('colonnade minion delete salt-north doomed --yes');
     const updated = (await listGenerationsAfter(refusedGeneration.id)).flatMap(
       (generation) => generation.updated,
@@ -158,5 +158,5 @@ done
 colonnade master delete salt-north --yes; rm -r secrets/masters/salt-north`);
   }
 
-  return { untilResumed: waitUntilResumed, assertNothingLost };
+  return { waitUntilResumed, assertNothingLost };
 }

@@ -37,7 +37,7 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
   after(() => site?.[Symbol.asyncDispose]());
 
   async function findHost(description: string, pattern: RegExp): Promise<SimulatedHost> {
-    const [, address] = pattern.exec(await site.untilRuns('colonnade doctor')) ?? [];
+    const [, address] = pattern.exec(await site.retryCommand('colonnade doctor')) ?? [];
     const host = site.hosts.all.find((candidate) => candidate.address === address);
     assert.ok(host, description);
     return host;
@@ -64,7 +64,10 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
         await a.sh(FILL_DISK);
         await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, LONG_WAIT);
         await waitUntilSteady();
-        await site.operator.refused('colonnade deploy apply', /does not work, and the disk of \S+ is full/u);
+        await site.operator.assertRefused(
+          'colonnade deploy apply',
+          /does not work, and the disk of \S+ is full/u,
+        );
       } finally {
         await a.sh(FREE_DISK);
       }
@@ -85,13 +88,13 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
         await Promise.all(pair.map((host) => host.setIsolated(true)));
         await waitUntilSteady();
         const expectedLine = `FAULT paths between hosts +${pair.map(({ address }) => address).join(' and ')} cannot reach`;
-        await site.operator.refused('colonnade doctor', new RegExp(expectedLine, 'u'));
+        await site.operator.assertRefused('colonnade doctor', new RegExp(expectedLine, 'u'));
         await waitUntilSteady();
       } finally {
         t.diagnostic('the failures after the last steady stretch come from repairing the path');
         await Promise.all(pair.map((host) => host.setIsolated(false)));
       }
-      await site.untilRuns('colonnade doctor');
+      await site.retryCommand('colonnade doctor');
     });
   });
 });

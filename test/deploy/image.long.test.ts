@@ -50,7 +50,7 @@ describe('the image', { skip }, () => {
     await using network = await startNetwork(1);
     await using containers = new AsyncDisposableStack();
     const [host, namespace] = [network.address(1), network.namespace(1)];
-    await operator.describe({
+    await operator.writeConfig({
       hosts: [host],
       image: 'colonnade:test',
       exchange: true,
@@ -62,10 +62,13 @@ describe('the image', { skip }, () => {
       JSON.parse(await operator.run(`${compose} config --format json`)).services,
     );
     // The test servers stand in for third-party images.
-    const servers = { ...(await prepareProgramMounts(operator.at('bin'))), '/opt/bin': operator.at('bin') };
+    const servers = {
+      ...(await prepareProgramMounts(operator.resolvePath('bin'))),
+      '/opt/bin': operator.resolvePath('bin'),
+    };
     const start = async ([name, { user, entrypoint, volumes }]: [string, Service], extraMounts = {}) => {
       const mounts = Object.fromEntries(
-        volumes.map(({ source, target }) => [target, operator.at(`out/${host}${source}`)]),
+        volumes.map(({ source, target }) => [target, operator.resolvePath(`out/${host}${source}`)]),
       );
       for (const dir of Object.values(mounts))
         await operator.run(`mkdir -p -m 700 ${dir}; chown -fR ${user} ${dir} || true`);
@@ -80,7 +83,7 @@ describe('the image', { skip }, () => {
         await startChild({
           command: 'ip',
           args: ['netns', 'exec', namespace, command, ...args],
-          logFile: operator.at(`${name}.log`),
+          logFile: operator.resolvePath(`${name}.log`),
         }),
       );
     };

@@ -23,7 +23,7 @@ describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_0
       name,
       { NODE_EXTRA_CA_CERTS: `/etc/colonnade/${name}/issuer-ca.crt` },
     ]);
-    return site.operator.describe({
+    return site.operator.writeConfig({
       hosts: [site.hosts.all[0].address],
       ssh: site.hosts.ssh,
       settings: Object.fromEntries(settings),
@@ -46,7 +46,7 @@ describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_0
     await operator.run(`openssl req -x509 -newkey rsa:2048 -nodes -days 20 -subj /CN=issuer \\
   -addext subjectAltName=IP:${hosts.gateway} -keyout issuer.key -out issuer-ca.crt
 for name in pillar-api crypto-kms; do mkdir -p files/$name; cp issuer-ca.crt files/$name; done`);
-    const read = (name: string) => readFile(operator.at(name), 'utf8');
+    const read = (name: string) => readFile(operator.resolvePath(name), 'utf8');
     const tls = { host: hosts.gateway, cert: await read('issuer-ca.crt'), key: await read('issuer.key') };
     url = await startOidcProvider(['http://127.0.0.1:8765/callback'], issuerResources, tls);
   });
@@ -57,14 +57,17 @@ for name in pillar-api crypto-kms; do mkdir -p files/$name; cp issuer-ca.crt fil
 
   test('the first apply stops until both services trust its CA', async () => {
     await writeConfigWithIssuer(url, ['pillar-api']);
-    await site.operator.refused(APPLY, /nothing was restarted: crypto-kms cannot use.*NODE_EXTRA_CA_CERTS/su);
+    await site.operator.assertRefused(
+      APPLY,
+      /nothing was restarted: crypto-kms cannot use.*NODE_EXTRA_CA_CERTS/su,
+    );
     await writeConfigWithIssuer(url);
     await site.operator.run(APPLY);
     await waitForOutput('colonnade doctor', /^ok +issuer \S+ +crypto-kms and pillar-api can read its keys/mu);
   });
 
   test('doctor names the file of a CA that expires soon', async () => {
-    await site.operator.refused(
+    await site.operator.assertRefused(
       'colonnade doctor',
       /CN=issuer in files\/[\w-]+\/issuer-ca\.crt.*replace that file/u,
     );
@@ -72,7 +75,10 @@ for name in pillar-api crypto-kms; do mkdir -p files/$name; cp issuer-ca.crt fil
 
   test('apply refuses an extra slash, shows both addresses and restarts nothing', async () => {
     await writeConfigWithIssuer(`${url}/`);
-    await site.operator.refused(APPLY, new RegExp(`configured as "${url}/" but calls itself "${url}"`, 'u'));
+    await site.operator.assertRefused(
+      APPLY,
+      new RegExp(`configured as "${url}/" but calls itself "${url}"`, 'u'),
+    );
     await writeConfigWithIssuer(url);
     assert.equal(await site.operator.run(`${APPLY} --dry-run`), '');
   });

@@ -31,8 +31,8 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   await using kube = await startKube();
   const tools = await installFromConda('deployTools');
   const overlay = await readFile(`${checkout}/test/deploy/overlay-0.5.yaml`, 'utf8');
-  await mkdir(operator.at('overlay'));
-  await writeFile(operator.at('overlay/kustomization.yaml'), overlay);
+  await mkdir(operator.resolvePath('overlay'));
+  await writeFile(operator.resolvePath('overlay/kustomization.yaml'), overlay);
   const send = (manifest: Manifest) =>
     kube.call('PATCH', buildResourceUrl(manifest), {
       body: JSON.stringify(manifest),
@@ -43,7 +43,7 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
     assert.ok(status < 300, `${manifest.kind} ${manifest.metadata.name}: ${inspect(value, { depth: 5 })}`);
   };
   const deploy = async (image: string, overrides: object = {}, options = '') => {
-    await operator.describe({
+    await operator.writeConfig({
       kubernetes: 'pillars',
       url: 'https://pillars.example',
       image,
@@ -61,8 +61,8 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   await operator.run('{ cat secrets/root-key; tr -d "\\n" <secrets/root-key | base64; } >key');
   const findKeyCopies = () => operator.run('grep -rlFf key out secrets | sort');
   assert.equal(await findKeyCopies(), 'out/secrets.yaml\nsecrets/root-key\n');
-  await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
-  const recovery = [await createRecoveryKey(operator.at('recovery'))];
+  await operator.assertRefused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
+  const recovery = [await createRecoveryKey(operator.resolvePath('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
   const instances = { 'hook-runner': 2, 'pillar-merger': 20, events: 2 };
   const endpoint = { address: '198.51.100.1', allow: ['192.0.2.0/24'] };

@@ -13,7 +13,7 @@ describe('three installed hosts', {
   before(async () => {
     site = await startSite();
     ({ operator } = site);
-    await site.describeAs({ settings: {} });
+    await site.writeSiteConfig({ settings: {} });
     await operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
   });
@@ -36,9 +36,9 @@ printf first | colonnade pillar create password --root --secret`);
         const { stdout, stderr } = await operator.attempt('colonnade deploy apply');
         await operator.run(`[ -e secrets/${name} ] || mv kept secrets/${name}`);
         assert.ok((stdout + stderr).includes(name), stdout + stderr);
-        await site.untilRuns('colonnade pillar reveal password --root');
+        await site.retryCommand('colonnade pillar reveal password --root');
       });
     }
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
   });
 });

@@ -24,11 +24,11 @@ describe('an installation on one host', { skip: await skipWithoutSite(), timeout
   after(() => site?.[Symbol.asyncDispose]());
 
   test('is installed and backed up', async () => {
-    await site.describeAs({ hosts: [b.address] });
+    await site.writeSiteConfig({ hosts: [b.address] });
     await site.operator.run('colonnade deploy apply');
     await site.operator.run('colonnade deploy master salt-east');
     await site.operator.run('printf first | colonnade pillar create password --root --secret');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
     await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     backedUp = await site.readContents(b);
     await site.operator.run('colonnade backup create one');
@@ -36,7 +36,7 @@ describe('an installation on one host', { skip: await skipWithoutSite(), timeout
 
   test("a restore onto the operator's replica set prints the commands for its users", async () => {
     const { operator } = site;
-    await site.describeAs({ mongodb: outside.url });
+    await site.writeSiteConfig({ mongodb: outside.url });
     await operator.run(`cp '${outside.caFile}' secrets/mongodb-ca.crt
 for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secrets/mongodb-$user; done`);
     const { stderr } = await operator.attempt('colonnade backup restore one --replace --yes');
@@ -48,7 +48,7 @@ for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secre
     await site.operator.run('colonnade backup restore one --replace --yes --verify');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db; [ ! -e /etc/colonnade/mongodb ]');
     await site.assertRestored(a, backedUp, 'first');
-    assert.match(await site.untilRuns('colonnade doctor'), /^ok +mongodb +all three users/mu);
+    assert.match(await site.retryCommand('colonnade doctor'), /^ok +mongodb +all three users/mu);
     assert.equal(await site.operator.run('colonnade deploy apply --dry-run'), '');
   });
 
@@ -62,12 +62,12 @@ for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secre
   });
 
   test('its data cannot be overwritten or left behind by accident', async () => {
-    const { refused } = site.operator;
-    await refused(
+    const { assertRefused } = site.operator;
+    await assertRefused(
       'colonnade backup restore one --replace --yes',
       /nothing was changed: .* already has an estate/u,
     );
-    await refused(
+    await assertRefused(
       'colonnade deploy apply --renew mongodb-pillar-api --yes',
       /Change the password in MongoDB/u,
     );
@@ -75,22 +75,22 @@ for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secre
     await outside.run('admin', { grantRolesToUser: 'colonnade-admin', roles: ['readWriteAnyDatabase'] });
     for (const user of ['colonnade-pillar-api', 'colonnade-pillar-merger'])
       await outside.run('admin', { grantRolesToUser: user, roles: [{ role: 'readWrite', db: 'other' }] });
-    await site.describeAs({ mongodb: otherDatabaseUrl });
-    await refused('colonnade deploy apply', /the database other has no estate/u);
-    await site.describeAs();
-    await refused('colonnade deploy apply', /an outside MongoDB: to change that, restore a backup/u);
+    await site.writeSiteConfig({ mongodb: otherDatabaseUrl });
+    await assertRefused('colonnade deploy apply', /the database other has no estate/u);
+    await site.writeSiteConfig();
+    await assertRefused('colonnade deploy apply', /an outside MongoDB: to change that, restore a backup/u);
   });
 
   test('is backed up from that replica set, and restored onto a MongoDB of its own', async () => {
-    await site.describeAs({ mongodb: outside.url });
+    await site.writeSiteConfig({ mongodb: outside.url });
     backedUp = await site.readContents(a);
     await site.operator.run('colonnade backup create two');
-    await site.describeAs();
+    await site.writeSiteConfig();
     await site.operator.run('colonnade backup restore two --replace --yes --verify');
   });
 
   test('has all its data on the new hosts, and keeps working', async () => {
     await site.assertRestored(a, backedUp, 'first');
-    await site.assertGoesOn([a, b], backedUp);
+    await site.assertWorksAfterRestore([a, b], backedUp);
   });
 });

@@ -32,7 +32,7 @@ export async function createOperator(commandPrefix: readonly string[] = []) {
       child.stdin?.end();
     });
   return {
-    at: resolvePath,
+    resolvePath,
     enter: commandPrefix,
     attempt,
     /** Runs a shell command that must succeed, and returns its standard output. */
@@ -42,22 +42,22 @@ export async function createOperator(commandPrefix: readonly string[] = []) {
       return stdout;
     },
     /** Runs a shell command that must fail with the given message. */
-    async refused(line: string, message: RegExp) {
+    async assertRefused(line: string, message: RegExp) {
       const { code, stdout, stderr } = await attempt(line);
       assert.match(stdout + stderr, message);
       assert.notEqual(code, 0);
     },
-    describe: (config: object) => writeFile(resolvePath('colonnade.yaml'), stringify(config)),
+    writeConfig: (config: object) => writeFile(resolvePath('colonnade.yaml'), stringify(config)),
     [Symbol.asyncDispose]: () => cli[Symbol.asyncDispose](),
   };
 }
 
 /** Recomputes the checksums of a modified backup, as if it had been written that way. */
-export async function recomputeBackupChecksums({ at }: Operator, backup: string): Promise<void> {
-  const file = at(`${backup}/backup.json`);
+export async function recomputeBackupChecksums({ resolvePath }: Operator, backup: string): Promise<void> {
+  const file = resolvePath(`${backup}/backup.json`);
   const { files: _, ...metadata } = JSON.parse(await readFile(file, 'utf8'));
   await rm(file);
-  await writeManifest(at(backup), metadata);
+  await writeManifest(resolvePath(backup), metadata);
 }
 
 /** Compiles a minion's pillar in a real Salt, using the files from `colonnade deploy master`. */
@@ -66,12 +66,12 @@ export async function compileInSalt(
   master: string,
   minion: string,
 ): Promise<Record<string, unknown>> {
-  return await compilePillar(operator.at(master), await readMasterConfig(operator, master), minion);
+  return await compilePillar(operator.resolvePath(master), await readMasterConfig(operator, master), minion);
 }
 
 /** Builds Salt's configuration from the files that `colonnade deploy master` wrote. */
-export async function readMasterConfig({ at }: Operator, master: string): Promise<object> {
-  const files = at(`secrets/masters/${master}`);
+export async function readMasterConfig({ resolvePath }: Operator, master: string): Promise<object> {
+  const files = resolvePath(`secrets/masters/${master}`);
   const config = parse(
     (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
   );

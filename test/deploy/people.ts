@@ -16,16 +16,20 @@ export const buildPeopleConfig = ({ url }: OidcIssuer) => ({
 
 /** Runs `colonnade login` and acts as the browser. */
 export async function signInAs(
-  operator: Pick<Operator, 'at' | 'run'>,
+  operator: Pick<Operator, 'resolvePath' | 'run'>,
   issuer: OidcIssuer,
   role: string,
 ): Promise<void> {
-  await rm(operator.at('address'), { force: true });
-  await writeFile(operator.at('browser'), '#!/bin/sh\necho "$1" >address.new; mv address.new address\n', {
-    mode: 0o755,
-  });
+  await rm(operator.resolvePath('address'), { force: true });
+  await writeFile(
+    operator.resolvePath('browser'),
+    '#!/bin/sh\necho "$1" >address.new; mv address.new address\n',
+    {
+      mode: 0o755,
+    },
+  );
   const browse = async () => {
-    const address = await waitFor('the address', () => readFile(operator.at('address'), 'utf8'), {
+    const address = await waitFor('the address', () => readFile(operator.resolvePath('address'), 'utf8'), {
       limitMs: 120_000,
     });
     const { redirect_uri, state, nonce } = Object.fromEntries(new URL(address).searchParams);

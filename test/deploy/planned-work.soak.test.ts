@@ -27,12 +27,14 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
   /** Each stream's leader, and the time of its election. */
   async function listLeaders(): Promise<string[]> {
     const options = {
-      say() {},
+      print() {},
       signal: new AbortController().signal,
       version: '0.0.0',
       createSecrets: false,
     };
-    const streams = await listAllStreams(openInstallation(site.operator.at('colonnade.yaml'), options));
+    const streams = await listAllStreams(
+      openInstallation(site.operator.resolvePath('colonnade.yaml'), options),
+    );
     return streams.map(({ config, cluster }) => {
       assert.ok(cluster?.leader_since, config.name);
       return `${config.name}: ${cluster.leader} since ${cluster.leader_since}`;
@@ -58,7 +60,7 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
     });
     for (const part of ['nats', 'redis', 'mongodb'])
       assert.equal(countActions(output, `reloaded ${part}`), 3, output);
-    const read = (name: string) => readFile(operator.at(`secrets/${name}.crt`));
+    const read = (name: string) => readFile(operator.resolvePath(`secrets/${name}.crt`));
     const { address } = hosts.all[0];
     for (const [name, port, ca] of [
       ['redis', 6380, 'ca'],
@@ -81,7 +83,7 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
   test('an upgrade that restarts every server replaces one process at a time', async (t) => {
     const { operator, hosts } = site;
     await operator.run(BUILD_SECOND_RELEASE);
-    await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, release: 'second.tar.gz' });
+    await site.writeSiteConfig({ settings: {}, instances: { 'hook-runner': 2 }, release: 'second.tar.gz' });
     await Promise.all(hosts.all.map((host) => host.sh(markOutdated('nats', 'redis', 'mongodb', 'sentinel'))));
     let output = '';
     const failed = await runWithTraffic(site, t, async () => {
@@ -101,13 +103,13 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
   test('a host that was shut down comes back without an election', async (t) => {
     const host = site.hosts.all[2];
     await host.sh("systemctl stop 'colonnade-*'");
-    await site.operator.refused(
+    await site.operator.assertRefused(
       'colonnade doctor',
       /^FAULT crypto-kms on .* It is not running, so start it/mu,
     );
     const start = async () => {
       await host.sh('cd /etc/systemd/system; systemctl start colonnade-*.service');
-      await site.untilRuns('colonnade doctor');
+      await site.retryCommand('colonnade doctor');
     };
     let elected: unknown;
     const failed = await runWithTraffic(

@@ -8,7 +8,7 @@ describe('an installed host', { skip: await skipWithoutSite(), timeout: 1_200_00
 
   before(async () => {
     site = await startSite();
-    await site.operator.describe({ hosts: [site.hosts.all[0].address], ssh: site.hosts.ssh });
+    await site.operator.writeConfig({ hosts: [site.hosts.all[0].address], ssh: site.hosts.ssh });
     await site.operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
   });
@@ -17,20 +17,20 @@ printf first | colonnade pillar create password --root --secret`);
   test('apply restores a root key that health reports as lost', async () => {
     const [host] = site.hosts.all;
     await host.sh('rm /etc/colonnade/crypto-kms/kms-root-key');
-    await site.untilRuns('colonnade health | grep "kms-root-key is missing"');
+    await site.retryCommand('colonnade health | grep "kms-root-key is missing"');
     await site.operator.run('colonnade deploy apply');
     await host.sh('systemctl restart colonnade-crypto-kms');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
   });
 
   test('Salt gets its secret after each step of replacing the CA', async () => {
-    const { run, refused } = site.operator;
+    const { run, assertRefused } = site.operator;
     const renew = async (file: string) => {
       await run(`colonnade deploy apply --yes --renew ${file}`);
-      await site.untilSaltGets('first');
+      await site.waitForSaltPassword('first');
     };
     await renew('ca.key');
-    await refused('colonnade deploy apply --renew ca.crt', /salt-east cannot check/u);
+    await assertRefused('colonnade deploy apply --renew ca.crt', /salt-east cannot check/u);
     await run('colonnade deploy master salt-east');
     await renew('ca.crt');
     await renew('ca.crt');

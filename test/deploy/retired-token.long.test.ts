@@ -45,7 +45,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   let [url, apiUrl, recovery, bootstrap] = ['', '', '', ''];
 
   const writeConfigWithSignIn = (sign_in: object, unwrap = `${CIPHER} -d`) =>
-    operator.describe({
+    operator.writeConfig({
       kubernetes: 'colonnade',
       image: 'colonnade',
       url,
@@ -53,16 +53,18 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       sign_in: { people: buildPeopleConfig(issuer), ...sign_in },
     });
   const openSite = () =>
-    openInstallation(operator.at('colonnade.yaml'), {
+    openInstallation(operator.resolvePath('colonnade.yaml'), {
       version: '',
       signal: new AbortController().signal,
-      say() {},
+      print() {},
       createSecrets: true,
     });
 
   /** Returns the files of each Secret in an output folder, keyed by its name without the root key's ID. */
   async function readSecrets(outDir: string): Promise<Record<string, Record<string, string>>> {
-    const documents = parseAllDocuments(await readFile(operator.at(`${outDir}/secrets.yaml`), 'utf8'));
+    const documents = parseAllDocuments(
+      await readFile(operator.resolvePath(`${outDir}/secrets.yaml`), 'utf8'),
+    );
     const decode = ([name, text]: [string, unknown]) => [name, atob(String(text))];
     return Object.fromEntries(
       documents
@@ -76,7 +78,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
 
   /** Starts a service with the files and settings of its first pod, but with the test's servers and folders. */
   async function start(name: 'crypto-kms' | 'pillar-api', outDir: string, extraEnv: object = {}) {
-    const dir = operator.at(name);
+    const dir = operator.resolvePath(name);
     await mkdir(dir, { recursive: true });
     const files = (await readSecrets(outDir))[name] ?? {};
     for (const [key, text] of Object.entries(files).filter(([fileName]) => fileName.startsWith('0.')))
@@ -88,17 +90,19 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     );
     const serviceEnv =
       name === 'crypto-kms'
-        ? { KMS_STATE_DIR: operator.at('data/kms') }
-        : { STORE_PATH: operator.at('data/estate.db'), HTTP_PORT: new URL(apiUrl).port };
+        ? { KMS_STATE_DIR: operator.resolvePath('data/kms') }
+        : { STORE_PATH: operator.resolvePath('data/estate.db'), HTTP_PORT: new URL(apiUrl).port };
     const env = {
       ...Object.fromEntries(Array.from(variables, ([, key, value]) => [key, value])),
       ...serviceEnv,
       NATS_URL: bus.nats.url,
-      NATS_NKEY_SEED: bus.nkeySeedOf(name),
+      NATS_NKEY_SEED: bus.getNkeySeed(name),
       ...extraEnv,
     };
     const portVariable = name === 'crypto-kms' ? 'OPS_PORT' : 'HTTP_PORT';
-    running.use(await startService({ name, portVariable, env, logFile: operator.at(`${name}.log`) }));
+    running.use(
+      await startService({ name, portVariable, env, logFile: operator.resolvePath(`${name}.log`) }),
+    );
   }
 
   async function restartWith(outDir: string, whileStopped = 'true'): Promise<void> {
@@ -120,7 +124,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       sub: BOOTSTRAP_SUB,
     });
     const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
-    return await (await bus.as('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
+    return await (await bus.connectAs('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
   }
 
   async function assertTokenRetired(): Promise<void> {
@@ -142,7 +146,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     resources.defer(() => running.disposeAsync());
     const [port, apiPort] = [await findFreePort(), await findFreePort()];
     [url, apiUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${apiPort}`];
-    recovery = await createRecoveryKey(operator.at('recovery'));
+    recovery = await createRecoveryKey(operator.resolvePath('recovery'));
     await writeConfigWithSignIn({});
     await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);
     const { secrets } = openSite();
@@ -155,22 +159,25 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     resources.defer(() => void ingress.close());
     const variables = { URL: url, CA_FILE: secrets.path('ca.crt'), TOKEN_FILE: secrets.path('admin-token') };
     const lines = Object.entries(variables).map(([name, value]) => `export COLONNADE_${name}=${value}\n`);
-    await writeFile(operator.at('cli.env'), lines.join(''));
+    await writeFile(operator.resolvePath('cli.env'), lines.join(''));
     await restartWith('out');
     await operator.run('printf first | colonnade pillar create password --root --secret');
     await callKmsWithBootstrap();
-    await cp(operator.at('out'), operator.at('earlier'), { recursive: true });
+    await cp(operator.resolvePath('out'), operator.resolvePath('earlier'), { recursive: true });
   });
   after(() => resources.disposeAsync());
 
   test('only a signed-in admin with the root key retires it', async () => {
     await writeConfigWithSignIn({ retire_bootstrap_token: true });
-    await operator.refused(FILES, /nothing was changed: only a signed-in admin.*colonnade login/u);
-    await operator.refused(`COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`, /is not a person/u);
+    await operator.assertRefused(FILES, /nothing was changed: only a signed-in admin.*colonnade login/u);
+    await operator.assertRefused(
+      `COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`,
+      /is not a person/u,
+    );
     await signInAs(operator, issuer, 'viewer');
-    await operator.refused(FILES, /ann is not an admin/u);
+    await operator.assertRefused(FILES, /ann is not an admin/u);
     await signInAs(operator, issuer, 'admin');
-    await operator.refused(FILES, /add --recovery-key FILE once/u);
+    await operator.assertRefused(FILES, /add --recovery-key FILE once/u);
     await operator.run(`diff -r earlier out; ${FILES} --recovery-key recovery; [ ! -e secrets/admin-token ]`);
     await operator.run('sed -i /TOKEN_FILE/d cli.env');
     const secretFiles = await readSecrets('out');
@@ -195,7 +202,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await operator.run('colonnade deploy master salt-east; [ -s secrets/masters/salt-east/token ]');
     const { id } = JSON.parse(await operator.run('colonnade token create token/last --role admin --json'));
     await operator.run(`colonnade token delete ${id} --yes; colonnade logout`);
-    await operator.refused('colonnade deploy master salt-west', /colonnade login/u);
+    await operator.assertRefused('colonnade deploy master salt-west', /colonnade login/u);
     const doctor = createApiClient(apiUrl, String((await signInAsDoctor(openSite(), apiUrl)).apiToken));
     assert.deepEqual(toPlainBody(await doctor.send('GET', '/whoami')).roles, ['auditor']);
   });
@@ -205,7 +212,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await assertTokenRetired();
     await restartWith('out', 'rm -r data; mv backup data');
     await assertTokenRetired();
-    const bootstrapEnv = { BOOTSTRAP_TOKEN_FILE: operator.at('crypto-kms/bootstrap-token') };
+    const bootstrapEnv = { BOOTSTRAP_TOKEN_FILE: operator.resolvePath('crypto-kms/bootstrap-token') };
     await assert.rejects(start('crypto-kms', 'out', bootstrapEnv), /remove BOOTSTRAP_TOKEN_FILE/u);
   });
 
@@ -219,7 +226,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       );
     await waitFor('doctor to name the cause', isReported, { limitMs: 90_000, everyMs: 500 });
     await writeConfigWithSignIn({ retire_bootstrap_token: true }, 'false');
-    await operator.refused('colonnade deploy login', /add --recovery-key FILE/u);
+    await operator.assertRefused('colonnade deploy login', /add --recovery-key FILE/u);
     assert.match(
       await operator.run(`colonnade deploy login --recovery-key recovery; ${REVEAL}`),
       /^Signed in as ci\/root-key \(admin\) for 1 hour\.\n.*first/su,
@@ -244,7 +251,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
 
   test('once the setting is removed, only --renew creates a bootstrap token, which is new and audited', async () => {
     await writeConfigWithSignIn({});
-    await operator.refused(FILES, /the bootstrap token is retired/u);
+    await operator.assertRefused(FILES, /the bootstrap token is retired/u);
     await restartWith('out', `${FILES} --renew admin-token`);
     const renewed = openSite().secrets.adminToken();
     await waitForAuditRecord(

@@ -35,7 +35,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   let [a, b] = [] as unknown as SimulatedHosts['all'];
   const readCurrentKey = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
   const assertReveals = async () =>
-    assert.match(await site.untilRuns('colonnade pillar reveal password --root'), /first/u);
+    assert.match(await site.retryCommand('colonnade pillar reveal password --root'), /first/u);
   const waitForOutput = (command: string, line: RegExp) =>
     waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), LONG_WAIT);
 
@@ -44,7 +44,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     ({ operator } = site);
     [a, b] = site.hosts.all;
     const settings = { 'crypto-kms': { KMS_ROOT_KEY_CHECK_S: '3' } };
-    await site.describeAs({ hosts: [a.address], url: undefined, settings });
+    await site.writeSiteConfig({ hosts: [a.address], url: undefined, settings });
     await operator.run('colonnade deploy apply');
     await operator.run('printf first | colonnade pillar create password --root --secret');
   });
@@ -71,10 +71,10 @@ printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $f
   });
 
   test('after the TPM is lost, apply restarts nothing until it has the recovery key', async () => {
-    assert.match(await site.untilRuns('colonnade doctor'), /^ok +root key on .* the TPM can decrypt it/mu);
+    assert.match(await site.retryCommand('colonnade doctor'), /^ok +root key on .* the TPM can decrypt it/mu);
     await installTpm(a);
-    await operator.refused('colonnade doctor', /^FAULT root key on .* the TPM cannot decrypt it/mu);
-    await operator.refused('colonnade deploy apply', /nothing was restarted.*add --recovery-key/u);
+    await operator.assertRefused('colonnade doctor', /^FAULT root key on .* the TPM cannot decrypt it/mu);
+    await operator.assertRefused('colonnade deploy apply', /nothing was restarted.*add --recovery-key/u);
     await assertReveals();
     await operator.run(APPLY);
     await assertReveals();
@@ -83,7 +83,10 @@ printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $f
   test('can be replaced, and the TPM forgets the old key', async () => {
     const oldKey = await readCurrentKey();
     await operator.run(`colonnade backup create before; ${RENAME}`);
-    await operator.refused('colonnade deploy apply --recovery-key recovery', /replace root-key.*--yes/su);
+    await operator.assertRefused(
+      'colonnade deploy apply --recovery-key recovery',
+      /replace root-key.*--yes/su,
+    );
     assert.match(await operator.run(`${APPLY} 2>&1`), /old root key can still decrypt/u);
     await operator.run('colonnade backup drill before --recovery-key recovery');
     await operator.run('rm secrets/old-root-key.*; colonnade deploy apply');
@@ -98,7 +101,7 @@ printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $f
     await operator.run(`cp colonnade.yaml protected.yaml; sed -i /^root_key/d colonnade.yaml
 age -d -i recovery secrets/root-key.age >secrets/root-key; rm secrets/root-key.*
 colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
-    await writeFile(operator.at('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
+    await writeFile(operator.resolvePath('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
     let lastCall = 0;
     for (let isKilled = true; isKilled; ) {
       lastCall += 1;
@@ -123,7 +126,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     // OpenSSL stands in for the HSM. This test only checks that the recipes and the operator's own files are found.
     const cipher = 'openssl enc -aes-256-cbc -pbkdf2 -pass "file:$PASS_FILE"';
     const writeConfigWithUnwrap = async (unwrap: string) =>
-      site.describeAs({
+      site.writeSiteConfig({
         hosts: [b.address],
         url: undefined,
         settings: {
@@ -140,7 +143,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     const restore = `${withPass} colonnade backup restore last --recovery-key recovery`;
     await operator.run('openssl rand -hex 16 >files/crypto-kms/pass');
     await writeConfigWithUnwrap('echo other');
-    await operator.refused(restore, /gets another key/u);
+    await operator.assertRefused(restore, /gets another key/u);
     await writeConfigWithUnwrap(`test -f "$RECIPES/transit.mjs" && ${cipher} -d`);
     await operator.run(restore);
     await assertReveals();
@@ -180,7 +183,10 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     let token = '';
 
     async function assertRetired(): Promise<void> {
-      await operator.refused(`COLONNADE_TOKEN=${token} colonnade whoami`, /unknown, deleted or expired/u);
+      await operator.assertRefused(
+        `COLONNADE_TOKEN=${token} colonnade whoami`,
+        /unknown, deleted or expired/u,
+      );
       assert.equal(await b.sh("grep -rlE 'col_[0-9a-f]{16}' /etc/colonnade || [ $? = 1 ]"), '');
       await operator.run('[ ! -e secrets/admin-token ]');
     }
@@ -198,14 +204,14 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
         () => b.sh(`node -e 'fetch("${issuer.url}").then(() => console.log(1))'`),
         LONG_WAIT,
       );
-      const config = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
+      const config = parse(await readFile(operator.resolvePath('colonnade.yaml'), 'utf8'));
       const people = buildPeopleConfig(issuer);
-      await operator.describe({ ...config, sign_in: { people } });
+      await operator.writeConfig({ ...config, sign_in: { people } });
       token = (await operator.run('colonnade deploy apply >&2; cat secrets/admin-token')).trim();
-      await operator.describe({ ...config, sign_in: { people, retire_bootstrap_token: true } });
-      await operator.refused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin can retire/u);
+      await operator.writeConfig({ ...config, sign_in: { people, retire_bootstrap_token: true } });
+      await operator.assertRefused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin can retire/u);
       await signInAs(operator, issuer, 'admin');
-      await writeFile(operator.at('path/ssh'), SSH_KILLING_MID_RETIREMENT, { mode: 0o755 });
+      await writeFile(operator.resolvePath('path/ssh'), SSH_KILLING_MID_RETIREMENT, { mode: 0o755 });
       const { code } = await operator.attempt(
         `${WITH_PASS} export HOST='${site.hosts.ssh.join(' ')} ${b.address}' PATH=$PWD/path:$PATH; ${APPLY}`,
       );
@@ -218,8 +224,8 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     test('doctor and backups need no sign-in, and the root key can sign in without the issuer', async () => {
       await operator.run('colonnade backup create retired');
       // The issuer has stopped, so doctor reports a failure.
-      assert.match(await site.untilRuns('colonnade doctor | grep "^ok *tokens"'), /^ok +tokens/mu);
-      await operator.refused('colonnade deploy master salt-east', /colonnade login/u);
+      assert.match(await site.retryCommand('colonnade doctor | grep "^ok *tokens"'), /^ok +tokens/mu);
+      await operator.assertRefused('colonnade deploy master salt-east', /colonnade login/u);
       await operator.run(`${WITH_PASS} colonnade deploy login; colonnade deploy master salt-east`);
       await assertReveals();
       await operator.run('rm -r lost; mv secrets lost; colonnade deploy recover --yes');
@@ -241,12 +247,15 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       const restore = 'colonnade backup restore retired --recovery-key recovery';
       await operator.run('colonnade logout; rm -r secrets files cli.env');
       await b.destroy();
-      const { root_key, sign_in } = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
+      const { root_key, sign_in } = parse(await readFile(operator.resolvePath('colonnade.yaml'), 'utf8'));
       const config = { hosts: [site.hosts.all[2].address], url: undefined };
-      await site.describeAs({ ...config, root_key, sign_in });
-      await operator.refused(restore, /root_key\.wrap failed.*If the protector is gone, remove "root_key"/su);
-      await site.describeAs(config);
-      await operator.refused(restore, /store the root key unprotected.*add --yes/su);
+      await site.writeSiteConfig({ ...config, root_key, sign_in });
+      await operator.assertRefused(
+        restore,
+        /root_key\.wrap failed.*If the protector is gone, remove "root_key"/su,
+      );
+      await site.writeSiteConfig(config);
+      await operator.assertRefused(restore, /store the root key unprotected.*add --yes/su);
       await operator.run(`[ ! -e secrets/root-key ]; ${restore} --yes`);
       await assertReveals();
       assert.equal((await operator.run('cat secrets/root-key*')).trim(), key);

@@ -50,8 +50,11 @@ grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${formatTpmVariable(CLIENT_DIR
 
 /** Adds `root_key` with a TPM to `colonnade.yaml`. The recovery key goes in the file `recovery`. */
 async function addTpmToConfig({ operator }: Site): Promise<void> {
-  const recovery = await createRecoveryKey(operator.at('recovery'));
-  await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
+  const recovery = await createRecoveryKey(operator.resolvePath('recovery'));
+  await appendFile(
+    operator.resolvePath('colonnade.yaml'),
+    `root_key: {recovery: [${recovery}], tpm: true}\n`,
+  );
 }
 
 /** Searches for the key in the operator's secrets and other `folders`, and in a host's files and journal. */
@@ -80,6 +83,6 @@ export async function protectWithTpm(site: Site, host: SimulatedHost): Promise<v
   assert.match(output, /The recovery key and 1 host can decrypt the root key\. Plain copies are deleted\./u);
   assert.ok(!output.includes(key));
   await assertNoKeyCopy(site, host, key);
-  await site.untilRuns('colonnade pillar reveal password --root');
+  await site.retryCommand('colonnade pillar reveal password --root');
   assert.equal((await operator.run('age -d -i recovery secrets/root-key.age')).trim(), key);
 }

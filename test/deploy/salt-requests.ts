@@ -11,7 +11,7 @@ export type SaltRequestResult = { askedMs: number; atMs: number; password: strin
 /** Has a real Salt request a secret every second, until `stop` is called. */
 export async function startSaltRequests(operator: Operator, master = 'salt-east', overrides: object = {}) {
   const config = { ...(await readMasterConfig(operator, master)), ...overrides };
-  const { python, options } = await prepareSalt(operator.at(`asking-${master}`), config);
+  const { python, options } = await prepareSalt(operator.resolvePath(`asking-${master}`), config);
   const workers = path.join(import.meta.dirname, 'salt_workers.py');
   const salt = spawn('env', [...operator.enter, python, workers, 'web-1'], {
     ...options,
@@ -21,7 +21,7 @@ export async function startSaltRequests(operator: Operator, master = 'salt-east'
   const results: SaltRequestResult[] = [];
   createInterface(salt.stdout).on('line', (line) => results.push(JSON.parse(line)));
   return {
-    answers: results as readonly SaltRequestResult[],
+    results: results as readonly SaltRequestResult[],
     /** Waits for each worker's last request. */
     async stop(): Promise<void> {
       salt.stdin.end();

@@ -8,10 +8,10 @@ describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_
 
   before(async () => {
     site = await startSite();
-    await site.describeAs();
+    await site.writeSiteConfig();
     await site.operator.run('colonnade deploy apply; colonnade deploy master salt-east');
     await site.operator.run('printf first | colonnade pillar create password --root --secret');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
   });
   after(() => site?.[Symbol.asyncDispose]());
 
@@ -24,7 +24,7 @@ describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_
         );
       } finally {
         await host.restoreLink();
-        await site.untilRuns('colonnade doctor');
+        await site.retryCommand('colonnade doctor');
       }
     });
   }

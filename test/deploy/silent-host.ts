@@ -29,19 +29,19 @@ export async function cutLinkDuringSaltRequests(
   password: string,
   onCut?: () => Promise<void>,
 ): Promise<number> {
-  const { answers, stop } = await startSaltRequests(operator);
+  const { results, stop } = await startSaltRequests(operator);
   const isGood = (result: SaltRequestResult) => result.password === password;
   let cutAtMs = 0;
   const isTooLate = (result: SaltRequestResult) => !isGood(result) && result.atMs > cutAtMs + LIMIT_MS;
   const isSettled = (result: SaltRequestResult) => isGood(result) && result.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
-    answers.some(
+    results.some(
       (_, end) =>
-        end >= LATER_REQUESTS - 1 && answers.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
+        end >= LATER_REQUESTS - 1 && results.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
     );
-  const keepsFailing = () => answers.filter(isTooLate).length > STRAY_FAILURES;
+  const keepsFailing = () => results.filter(isTooLate).length > STRAY_FAILURES;
   try {
-    await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), LONG_WAIT);
+    await waitFor('Salt to ask', () => results.length > 3 && results.slice(-2).every(isGood), LONG_WAIT);
     await host.cutLink();
     cutAtMs = Date.now();
     const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), LONG_WAIT);
@@ -49,7 +49,7 @@ export async function cutLinkDuringSaltRequests(
   } finally {
     await stop();
   }
-  const failures = answers.filter((result) => result.atMs > cutAtMs && !isGood(result));
+  const failures = results.filter((result) => result.atMs > cutAtMs && !isGood(result));
   const failureLines = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
   const report = `after the loss of ${host.address}:\n${failureLines.join('\n')}`;
   assert.ok(hasRecovered() && !keepsFailing(), report);

@@ -53,7 +53,7 @@ async function startPeers(t: TestContext) {
     file,
     JSON.stringify({ hosts, exchange: true, instances: { 'pillar-api': hosts.slice(1) } }),
   );
-  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
   return {
     owned: resources,
     network,
@@ -172,8 +172,8 @@ test(
         replicas: 3,
         attemptsS: [60, 60],
         logger: { info() {}, warn() {}, error() {} },
-        admit: async (service) => ({ service, enrolment: 'host' }),
-        take: ({ accept }) => accept({ seq: 1, duplicate: false }),
+        authenticate: async (service) => ({ service, enrolment: 'host' }),
+        onPublication: ({ accept }) => accept({ seq: 1, duplicate: false }),
         fitness: undefined,
       });
     const listPeers = (port: number) =>
@@ -183,7 +183,7 @@ test(
       );
     const hasRoute = async () => (await listPeers(site.ports.exchangeRoutes)) !== '';
     await waitFor('the routes', hasRoute, LONG_WAIT);
-    const inbox = owned.use(await waitFor('the exchange', connectApi, LONG_WAIT)).inboxOf('shop');
+    const inbox = owned.use(await waitFor('the exchange', connectApi, LONG_WAIT)).getInbox('shop');
     await waitFor('the inbox', () => inbox.prepare('first').then(() => true), LONG_WAIT);
     const log = await start(1, process.execPath, '-e', CLIENT, survivor, caFile);
     await waitFor('its login', async () => (await readFile(log, 'utf8')).includes('logged in'), LONG_WAIT);

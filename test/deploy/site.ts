@@ -109,13 +109,13 @@ colonnade audit verify --log log/audit.log`);
     operator,
     hosts,
     collector,
-    untilRuns: retryCommand,
-    untilSaltGets: waitForSaltPassword,
+    retryCommand,
+    waitForSaltPassword,
     assertRestored,
-    assertGoesOn: assertWorksAfterRestore,
+    assertWorksAfterRestore,
     /** Writes `colonnade.yaml`, by default for all hosts. */
-    describeAs: (overrides: object = {}) =>
-      operator.describe({
+    writeSiteConfig: (overrides: object = {}) =>
+      operator.writeConfig({
         hosts: hosts.all.map(({ address }) => address),
         url: `https://${hosts.all[1].address}:8443`,
         ssh: hosts.ssh,

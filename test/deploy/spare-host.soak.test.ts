@@ -14,7 +14,7 @@ describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_
   let operator: Operator;
   let [a, b, c, d] = [] as unknown as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
   const writeConfigForHosts = (hosts: readonly SimulatedHost[], overrides: object = {}) =>
-    site.describeAs({
+    site.writeSiteConfig({
       hosts: hosts.map(({ address }) => address),
       url: undefined,
       exchange: true,
@@ -33,7 +33,7 @@ printf first | colonnade pillar create password --root --secret`);
 
   test('a host without pillar-api forwards requests to the others, and doctor recommends a standby', async () => {
     await operator.run(`colonnade pillar list --url https://${c.address}:8443`);
-    const report = await site.untilRuns('colonnade doctor');
+    const report = await site.retryCommand('colonnade doctor');
     assert.match(report, new RegExp(`^ok +pillar-merger-2 on ${a.address} +ready`, 'mu'));
     assert.match(report, /^WARN +standby hook-runner .*hook-runner: 2/mu);
   });
@@ -41,8 +41,8 @@ printf first | colonnade pillar create password --root --secret`);
   test('processes for events can be added, paused for a backup and removed', async () => {
     const publishAndReceive = async (word: string) => {
       const asShop = `--key-file shop/key --url https://${c.address}:8443`;
-      await site.untilRuns(`colonnade events publish note '"${word}"' ${asShop}`);
-      await site.untilRuns(`colonnade events receive ${asShop} | grep ${word}`);
+      await site.retryCommand(`colonnade events publish note '"${word}"' ${asShop}`);
+      await site.retryCommand(`colonnade events receive ${asShop} | grep ${word}`);
     };
     const readPids = () =>
       Promise.all(
@@ -57,7 +57,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
 
     const pids = await readPids();
     await operator.run('colonnade backup create with-events');
-    const report = await site.untilRuns('colonnade doctor');
+    const report = await site.retryCommand('colonnade doctor');
     assert.equal(report.match(/^ok +pillar-api-events-1 on \S+ +ready/gmu)?.length, 3, report);
     for (const [index, pid] of (await readPids()).entries()) assert.notEqual(pid, pids[index]);
     await publishAndReceive('resumed');
@@ -74,20 +74,20 @@ colonnade service create shop --type note --save shop; colonnade subscription se
   test('apply refuses to swap the audit logs, or to add a runner that would lack a hook', async () => {
     const dryRun = 'colonnade deploy apply --dry-run';
     await writeConfigForHosts([a, b, c], { instances: { 'audit-sink': [b.address, a.address] } });
-    await operator.refused(dryRun, /cannot swap roles/u);
+    await operator.assertRefused(dryRun, /cannot swap roles/u);
     await writeConfigForHosts([a, b, c], { instances: { 'hook-runner': [b.address, a.address] } });
-    await operator.refused(dryRun, /list it first in instances\.hook-runner/u);
+    await operator.assertRefused(dryRun, /list it first in instances\.hook-runner/u);
     await writeConfigForHosts([a, b, c], { instances: { 'hook-runner': 2 } });
     const veto = '/var/lib/colonnade/hook-runner/hooks.d/node-pre-deletion/10-veto';
     await a.sh(`cp /bin/false ${veto}`);
-    await operator.refused(dryRun, /by hand on .*: node-pre-deletion\/10-veto\. /u);
+    await operator.assertRefused(dryRun, /by hand on .*: node-pre-deletion\/10-veto\. /u);
     await a.sh(`rm ${veto}`);
     assert.match(await operator.run(dryRun), new RegExp(`^${b.address}: hook-runner +install$`, 'mu'));
   });
 
   test('the commands work while the first host is silent', async () => {
     await a.cutLink();
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
     await writeConfigForHosts([a, b, c], { instances: { 'pillar-api': [a.address, c.address] } });
     const applyOutput = await operator.run('colonnade deploy apply 2>&1');
     assert.match(applyOutput, new RegExp(`${b.address}: stopped pillar-api.*${a.address} was skipped`, 'su'));
@@ -105,30 +105,33 @@ colonnade service create shop --type note --save shop; colonnade subscription se
 
   test('apply asks before it restarts a server that the majority needs', async () => {
     await writeConfigForHosts([a, b, c], { streams: { audit_mib: 5000 } });
-    await operator.refused('colonnade deploy apply', /restart nats while a host is missing.*add --yes/u);
+    await operator.assertRefused(
+      'colonnade deploy apply',
+      /restart nats while a host is missing.*add --yes/u,
+    );
   });
 
   test('the spare replaces the first host, after which another host can fail', async () => {
     await a.destroy();
     await writeConfigForHosts([b, c, d]);
-    await operator.refused('colonnade deploy apply --yes', /put the spare at its position/u);
+    await operator.assertRefused('colonnade deploy apply --yes', /put the spare at its position/u);
     await writeConfigForHosts([d, b, c]);
     const applyOutput = await operator.run('colonnade deploy apply --yes 2>&1');
     assert.match(applyOutput, /--renew nats-routes .*A Sentinel has moved/su);
     await operator.run('colonnade deploy master salt-east');
-    assert.match(await site.untilRuns('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
+    assert.match(await site.retryCommand('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
     await operator.run('colonnade pillar create afterwards --root --value 1');
     await waitFor('a hook on the spare', () => d.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     await b.destroy();
-    await site.untilRuns('printf second | colonnade pillar replace password --root');
-    await site.untilSaltGets('second');
+    await site.retryCommand('printf second | colonnade pillar replace password --root');
+    await site.waitForSaltPassword('second');
   });
 
   test('a backup taken without the first host restores onto one host, with the earlier audit records', async () => {
     await Promise.all([c.destroy(), d.destroy(), b.boot()]);
     await writeConfigForHosts([b]);
     await operator.run('colonnade backup restore degraded; . ./cli.env; colonnade deploy master salt-east');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
     await b.sh('grep -q password /var/lib/colonnade/audit-sink/earlier/audit.log');
     await operator.run('colonnade pillar create restored --root --value 1');
     await waitFor('its audit record', async () => (await readAuditLog(b)).includes('restored'), LONG_WAIT);

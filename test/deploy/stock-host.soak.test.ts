@@ -19,7 +19,7 @@ describe('a stock host', { skip: await skipWithoutSite(), timeout: 1_200_000 }, 
     [, host] = site.hosts.all;
     // The host shares this machine's /usr.
     await host.sh('for file in $(which -a node nats-server); do mount --bind /dev/null $file; done');
-    await site.describeAs({ hosts: [host.address] });
+    await site.writeSiteConfig({ hosts: [host.address] });
     archive = await stageRuntimeArchive(site.operator);
   });
   after(() => site?.[Symbol.asyncDispose]());
@@ -41,12 +41,15 @@ until ss -Hltn | grep -q :8443; do sleep 0.2; done`);
   });
 
   test('an archive that is altered or unlisted is refused', async () => {
-    const { refused, run } = site.operator;
-    await refused(
+    const { assertRefused, run } = site.operator;
+    await assertRefused(
       `cp ${archive} intact; echo >>${archive}; colonnade deploy apply`,
       /does not match its checksum/u,
     );
-    await refused(`mv intact ${archive}; mv SHA256SUMS sums; colonnade deploy apply`, /cannot be verified/u);
+    await assertRefused(
+      `mv intact ${archive}; mv SHA256SUMS sums; colonnade deploy apply`,
+      /cannot be verified/u,
+    );
     await run('mv sums SHA256SUMS; [ ! -e secrets ]');
     await host.sh('[ ! -e /opt/colonnade ]');
   });
@@ -57,7 +60,7 @@ until ss -Hltn | grep -q :8443; do sleep 0.2; done`);
     await run(`printf '#!/usr/bin/env node\\nrequire("fs").writeFileSync("${HOOK_LOG}", process.execPath)\\n' >hooks.d/pillar-changed/10-note
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
     await host.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     const hookRanWith = await waitFor('the hook', () => host.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     assert.match(hookRanWith, /^\/opt\/colonnade\/runtime\/node-/u);

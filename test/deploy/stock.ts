@@ -13,14 +13,14 @@ import type { Operator } from './operator.ts';
  * Puts this machine's runtime archive and its checksum in the operator's folder, as if they had been downloaded.
  * @returns the name of the archive
  */
-export async function stageRuntimeArchive({ at }: Operator): Promise<string> {
+export async function stageRuntimeArchive({ resolvePath }: Operator): Promise<string> {
   const arch = process.arch as Architecture;
-  const archive = at(getRuntimeArchiveName(manifest.version, arch));
+  const archive = resolvePath(getRuntimeArchiveName(manifest.version, arch));
   await packRuntime(
     archive,
     SHIPPED_PROGRAMS.map((name) => ({ name, arch })),
     () => {},
   );
-  await writeChecksums(at(''), [path.basename(archive)]);
+  await writeChecksums(resolvePath(''), [path.basename(archive)]);
   return path.basename(archive);
 }

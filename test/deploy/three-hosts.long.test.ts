@@ -55,7 +55,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
   after(() => site?.[Symbol.asyncDispose]());
 
   test('one command installs it, and Salt gets a secret', async () => {
-    await site.describeAs(first());
+    await site.writeSiteConfig(first());
     assert.match(
       await runExample('deploy apply --dry-run'),
       new RegExp(`^${c.address}: mongodb +install$`, 'mu'),
@@ -68,8 +68,8 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     // With this key set, every pillar below travels encrypted, even after the Redis failover.
     await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/colonnade.conf');
     await operator.run('printf first | colonnade pillar create password --root --secret');
-    await site.untilSaltGets('first');
-    const report = await site.untilRuns('colonnade doctor');
+    await site.waitForSaltPassword('first');
+    const report = await site.retryCommand('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
     assert.match(report, /^ok +sealed bridge +no plain requests/mu);
     assert.match(report, /^ok +paths between hosts +every host/mu);
@@ -137,14 +137,14 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
   soakTest('apply asks before it drops a bridge key that a master still uses', async () => {
     await operator.run(`mv secrets/bridge-key secrets/old-bridge-key; colonnade bridge-key secrets/bridge-key
 colonnade deploy apply --yes`);
-    await site.untilSaltGets('first');
-    await site.untilRuns('colonnade doctor | grep "^WARN *bridge keys .*salt-east uses an old"');
-    await operator.refused(
+    await site.waitForSaltPassword('first');
+    await site.retryCommand('colonnade doctor | grep "^WARN *bridge keys .*salt-east uses an old"');
+    await operator.assertRefused(
       'mv secrets/old-bridge-key former-key; colonnade deploy apply',
       /drop a bridge key that salt-east may still need.*add --yes/u,
     );
     await operator.run('mv former-key secrets/bridge-key; colonnade deploy apply --yes');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
   });
 
   test('when the first host and its disk are lost, the others keep working and an empty host replaces it', async (t) => {
@@ -156,18 +156,18 @@ colonnade deploy apply --yes`);
     const recordedIds = await readAuditIds(a);
     assert.ok(recordedIds.size > 0);
     const readRuns = async () =>
-      JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
+      JSON.parse(await site.retryCommand('colonnade hooks history --event pillar-changed --json')).items;
     const firstRun = (await readRuns()).at(-1);
     assert.ok(firstRun);
     const lastFailureMs = await cutLinkDuringSaltRequests(site, a, 'first', async () =>
-      t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.untilResumed())}`),
+      t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.waitUntilResumed())}`),
     );
     t.diagnostic(`Salt's last request failed after ${lastFailureMs} ms`);
     await a.destroy();
     await takeover.assertNothingLost();
     await search.assertFinishes();
     // A write that fails during the failover may still have been stored, and repeating it would add a version.
-    await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
+    await site.retryCommand(`shown=$(colonnade pillar reveal password --root)
 case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);
     await waitFor(
       'the copy of the audit log',
@@ -192,7 +192,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
 
     const applyOutput = await operator.run('colonnade deploy apply 2>&1');
     assert.doesNotMatch(applyOutput, /restarted/u);
-    await site.untilRuns('colonnade doctor');
+    await site.retryCommand('colonnade doctor');
     assert.equal(await findLeader([a, b]), b);
     assert.deepEqual((await readRuns()).at(-1), firstRun);
     await search.assertStillFound();
@@ -200,12 +200,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('its servers cannot be removed by accident', async () => {
-    await site.describeAs({ hosts: [b.address] });
-    await operator.refused('colonnade deploy apply', /to change that, restore a backup/u);
+    await site.writeSiteConfig({ hosts: [b.address] });
+    await operator.assertRefused('colonnade deploy apply', /to change that, restore a backup/u);
   });
 
   test('changing instances adds a merger and moves crypto-kms without restarting anything else', async () => {
-    await site.describeAs(buildScaledConfig());
+    await site.writeSiteConfig(buildScaledConfig());
     const applyOutput = await operator.run('colonnade deploy apply 2>&1');
     assert.deepEqual(
       applyOutput.match(/^\S+: (?:started|restarted|reloaded|stopped) .*/gmu)?.sort(),
@@ -219,13 +219,13 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       await c.sh("find /etc /var/lib/colonnade -name '*crypto-kms*' ! -path '/etc/sysusers.d/*'"),
       '',
     );
-    await site.untilSaltGets('second');
+    await site.waitForSaltPassword('second');
   });
 
   soakTest('an upgrade replaces every service while the API keeps responding', async () => {
-    await site.describeAs({ ...buildScaledConfig(), release: 'second.tar.gz' });
+    await site.writeSiteConfig({ ...buildScaledConfig(), release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
-      ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
+      ['ca.crt', 'admin-token'].map((name) => readFile(operator.resolvePath(`secrets/${name}`), 'utf8')),
     );
     assert.match(await operator.run('colonnade deploy apply --dry-run'), /pillar-api +restart/u);
     const upgrade = operator.run('colonnade deploy apply 2>&1');
@@ -257,12 +257,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await runExample('backup verify backups/monday');
     assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
     await operator.run('colonnade pillar create later --root --value 1');
-    await operator.refused('colonnade backup restore backups/monday', /has data already/u);
+    await operator.assertRefused('colonnade backup restore backups/monday', /has data already/u);
   });
 
   test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
-    await site.describeAs(buildSingleHostConfig());
+    await site.writeSiteConfig(buildSingleHostConfig());
     await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-proven-backup secrets');
     await operator.run('mv hooks.d lost');
     const output = await runExample('backup restore backups/monday', '2>&1');
@@ -281,44 +281,44 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     assert.match(output, /the master salt-east may get no pillars/u);
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
-    await site.assertGoesOn([b], backedUp);
+    await site.assertWorksAfterRestore([b], backedUp);
   });
 
   test('its keys and data cannot be replaced by accident', async () => {
-    await operator.refused(
+    await operator.assertRefused(
       'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
       /is already installed, but .*root-key is missing/u,
     );
     const applyOther = 'colonnade deploy apply --file other/colonnade.yaml';
-    await operator.refused(
+    await operator.assertRefused(
       `mkdir other/secrets; cp secrets/root-key other/secrets; ${applyOther}`,
       /missing in .*: admin-token, .*ca\.crt, /u,
     );
     assert.equal(await operator.run('ls other/secrets'), 'root-key\n');
-    await operator.refused(
+    await operator.assertRefused(
       `cp -r secrets other; echo other >other/secrets/redis-merger; ${applyOther}`,
       /replace redis-merger on the hosts.*add --yes/u,
     );
-    await operator.refused(
+    await operator.assertRefused(
       `openssl rand -base64 32 >other/secrets/root-key; ${applyOther}`,
       /installed with another root key/u,
     );
     await operator.run('rm -r other/secrets');
-    await site.describeAs({ ...buildSingleHostConfig(), streams: { audit_mib: 100 } });
-    await operator.refused('colonnade deploy provision', /removes something.*--shrink/u);
-    await site.describeAs(buildSingleHostConfig());
-    await operator.refused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
+    await site.writeSiteConfig({ ...buildSingleHostConfig(), streams: { audit_mib: 100 } });
+    await operator.assertRefused('colonnade deploy provision', /removes something.*--shrink/u);
+    await site.writeSiteConfig(buildSingleHostConfig());
+    await operator.assertRefused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
     await operator.run('mv kept secrets/masters');
   });
 
   test('a backup needs its root key and its checksums, but no row counts', async () => {
     const restoreOther = 'colonnade backup restore backups/monday --file other/colonnade.yaml';
-    await operator.refused(restoreOther, /root-key is missing/u);
-    await operator.refused(
+    await operator.assertRefused(restoreOther, /root-key is missing/u);
+    await operator.assertRefused(
       `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${restoreOther}`,
       /not the root key of this backup/u,
     );
-    await operator.refused(
+    await operator.assertRefused(
       'cp -r backups/monday bad; echo >>bad/estate.db; colonnade backup restore bad --replace --yes',
       /damaged.*estate\.db/u,
     );
@@ -329,7 +329,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('an upgrade replaces every service on a single host', async () => {
-    await site.describeAs({ ...buildSingleHostConfig(), release: 'second.tar.gz' });
+    await site.writeSiteConfig({ ...buildSingleHostConfig(), release: 'second.tar.gz' });
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted (nats|redis)/u);
     await assertRunsSecondRelease(b, [
       'audit-sink',
@@ -338,14 +338,14 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       'pillar-api',
       'pillar-merger',
     ]);
-    await site.untilSaltGets('second');
+    await site.waitForSaltPassword('second');
   });
 
   soakTest(
     'a lost secrets folder is rebuilt from the host, and the master keeps working with its existing files',
     async () => {
       await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
-      await operator.refused(
+      await operator.assertRefused(
         'colonnade deploy recover',
         /no host holds .*operator\.nk.*ca\.key.*add --yes/su,
       );
@@ -353,8 +353,8 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
       await operator.run('diff -r lost/hooks.d hooks.d; cp -r lost/masters secrets');
       await b.sh('test -x /var/lib/colonnade/hook-runner/hooks.d/pillar-changed/10-note');
-      await site.untilSaltGets('second');
-      await site.untilRuns('colonnade status');
+      await site.waitForSaltPassword('second');
+      await site.retryCommand('colonnade status');
     },
   );
 

@@ -22,11 +22,11 @@ type Attempt = { askedMs: number; atMs: number; error?: string };
 
 /** Installs three hosts with a standby hook-runner, a hook that records its event, and a secret for Salt. */
 export async function installForTraffic(site: Site, overrides: object = {}): Promise<void> {
-  await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, ...overrides });
+  await site.writeSiteConfig({ settings: {}, instances: { 'hook-runner': 2 }, ...overrides });
   await site.operator.run(`printf '#!/bin/sh\\necho $COLONNADE_EVENT_ID >>${EVENT_LOG}\\n' >hooks.d/pillar-changed/10-note
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf t0 | colonnade pillar create password --root --secret`);
-  await site.untilSaltGets('t0');
+  await site.waitForSaltPassword('t0');
 }
 
 /** Counts the hook's runs on a host. */
@@ -52,7 +52,7 @@ export async function runWithTraffic(
   cleanup.defer(salt.stop);
   const writer = await startWrites(site, proxies);
   const listRequests = (): Attempt[] =>
-    salt.answers.map(({ password, errors, ...times }) =>
+    salt.results.map(({ password, errors, ...times }) =>
       password === null ? { ...times, error: String(errors) } : times,
     );
   let startMs = Date.now();
@@ -83,7 +83,7 @@ export async function runWithTraffic(
     t.diagnostic(`${failedRequests.length} of Salt's requests and ${failedWrites.length} writes failed`);
     for (const line of [...failedRequests, ...failedWrites]) t.diagnostic(line);
   }
-  for (const { askedMs, password } of salt.answers) {
+  for (const { askedMs, password } of salt.results) {
     const last = writer.writes.findLast(({ atMs, error }) => atMs < askedMs && !error);
     if (password !== null && last) assert.ok(Number(password.slice(1)) >= last.askedMs, 'a stale pillar');
   }
@@ -95,7 +95,7 @@ export async function runWithTraffic(
 }
 
 async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]) {
-  const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
+  const read = (name: string) => readFile(operator.resolvePath(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
   const writes: Attempt[] = [];

@@ -27,7 +27,7 @@ describe('four hosts installed by the last release', {
 
   test('a host removed from colonnade.yaml is stopped and wiped after confirmation', async () => {
     await writeUntracedConfig(site, { hosts: [a, b, c].map(({ address }) => address) });
-    await operator.refused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));
+    await operator.assertRefused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));
     assert.notEqual(await d.sh("pgrep -f '[l]ib/pillar-api'"), '');
     assert.match(
       await operator.run('colonnade deploy apply --yes 2>&1'),
@@ -52,21 +52,21 @@ describe('four hosts installed by the last release', {
       `cp secrets/admin-token old-token; colonnade deploy apply --yes ${names.map((name) => `--renew ${name}`).join(' ')}`,
     );
     await operator.run('! cmp -s old-token secrets/admin-token');
-    await site.untilRuns('colonnade pillar reveal password --root');
-    await site.untilSaltGets('first');
+    await site.retryCommand('colonnade pillar reveal password --root');
+    await site.waitForSaltPassword('first');
   });
 
   test('a lost secrets folder is rebuilt', async () => {
     await operator.run('mv secrets lost; colonnade deploy recover --yes; cp -r lost/masters secrets');
-    await site.untilSaltGets('first');
-    await site.untilRuns('colonnade doctor');
+    await site.waitForSaltPassword('first');
+    await site.retryCommand('colonnade doctor');
   });
 
   test('Redis gets a certificate from the new CA only after confirmation while a master still has the old CA', async () => {
     await operator.run(`rm secrets/redis-${a.address}.crt`);
-    await operator.refused('colonnade deploy apply', /salt-east cannot check .*add --yes/u);
-    await site.untilSaltGets('first');
+    await operator.assertRefused('colonnade deploy apply', /salt-east cannot check .*add --yes/u);
+    await site.waitForSaltPassword('first');
     await operator.run('colonnade deploy master salt-east; colonnade deploy apply');
-    await site.untilSaltGets('first');
+    await site.waitForSaltPassword('first');
   });
 });

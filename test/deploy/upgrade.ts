@@ -10,7 +10,7 @@ import type { Site } from './site.ts';
 
 /** Writes `colonnade.yaml` without the span collector's settings. */
 export const writeUntracedConfig = (site: Site, overrides: object = {}): Promise<void> =>
-  site.describeAs({ settings: {}, ...overrides });
+  site.writeSiteConfig({ settings: {}, ...overrides });
 
 /** Installs a release with its own CLI, adds a master and a secret, and points `colonnade.yaml` at this version. */
 export async function deployRelease(commit: string, site: Site): Promise<void> {
@@ -21,7 +21,7 @@ export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'
 '${process.execPath}' '${release}/scripts/release.ts' --archive last.tar.gz
 last deploy apply; . ./cli.env; last deploy master salt-east
 printf first | last pillar create password --root --secret`);
-  await site.untilSaltGets('first');
+  await site.waitForSaltPassword('first');
   await writeUntracedConfig(site);
 }
 
@@ -36,8 +36,8 @@ export function testUpgrade(getSite: () => Site): void {
     const key = await readKey();
     await operator.run('colonnade deploy master salt-east');
     assert.equal(await readKey(), key);
-    await site.untilSaltGets('first');
-    await site.untilRuns('colonnade doctor');
+    await site.waitForSaltPassword('first');
+    await site.retryCommand('colonnade doctor');
   });
 }
 
@@ -46,7 +46,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   const [a, b] = site.hosts.all;
   const earlier = await listRunningCode(site);
   const [ca, token] = await Promise.all(
-    ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
+    ['ca.crt', 'admin-token'].map((name) => readFile(operator.resolvePath(`secrets/${name}`), 'utf8')),
   );
   const upgrade = operator.run('colonnade deploy apply 2>&1');
   const statuses: (number | string)[] = [];
@@ -65,7 +65,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   const current = await listRunningCode(site);
   assert.deepEqual([earlier.size, current.size], [1, 1]);
   assert.notDeepEqual(current, earlier);
-  await site.untilSaltGets('first');
+  await site.waitForSaltPassword('first');
   // NATS and the proxies restart once if their settings have changed.
   assert.match(failed.join(' '), /^(?:(?:503|ECONNREFUSED|ECONNRESET) ?)*$/u);
   assert.ok(failed.length < statuses.length / 10);

@@ -102,7 +102,7 @@ describe('the example in docs/security/audit.md', () => {
     });
     assert.deepEqual(loggedRecords, expected);
     const sentRecords = await waitFor('the webhook', () => {
-      const records = selectUserRecords(webhook.taken);
+      const records = selectUserRecords(webhook.accepted);
       return records.length >= expected.length ? records : undefined;
     });
     assert.deepEqual(sentRecords, expected);

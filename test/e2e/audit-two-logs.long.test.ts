@@ -32,7 +32,7 @@ before(async () => {
   world = resources.use(
     await startApiWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }),
   );
-  publisher = await world.bus.as('pillar-api');
+  publisher = await world.bus.connectAs('pillar-api');
   await Promise.all([startSink('first'), startSink('copy')]);
   await storeRecords();
 });
@@ -51,7 +51,7 @@ async function startSink(log: Log, version = REPO_ROOT): Promise<void> {
       AUDIT_LOG_PATH: getLogPath(log),
       AUDIT_LOG_COPY: String(log === 'copy'),
       NATS_URL: world.bus.nats.url,
-      NATS_NKEY_SEED: world.bus.nkeySeedOf('audit-sink'),
+      NATS_NKEY_SEED: world.bus.getNkeySeed('audit-sink'),
     },
   });
   sinks.set(log, resources.use(sink));
@@ -159,7 +159,7 @@ async function checkCursors(commit: string): Promise<void> {
 test('earlier records are found while the first host is gone, and after it is replaced', async () => {
   const secret = { name: 'db_password', tgt_type: 'root', value: 'hunter2', is_secret: true };
   const { pid } = toPlainBody(await world.admin.call('POST', '/pillars', fromPlain(secret)));
-  const bob = await world.as(['admin'], 'bob');
+  const bob = await world.createClient(['admin'], 'bob');
   await bob.call('POST', `/pillars/${pid}/reveal`);
   await storeRecords();
   const assertExposed = async () => {

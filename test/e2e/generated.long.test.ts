@@ -71,7 +71,7 @@ async function share(name: string, outline: object, members: readonly string[]):
 }
 
 const requestPillar = (minionId: string, master = 'east') =>
-  (bridges[master] as BridgeClient).ask({ minionId, pillarenv: 'auto' });
+  (bridges[master] as BridgeClient).requestPillar({ minionId, pillarenv: 'auto' });
 
 async function fetchValue<T>(minionId: string, name: string, master?: string): Promise<T> {
   const reply = await requestPillar(minionId, master);

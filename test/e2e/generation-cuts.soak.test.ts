@@ -34,7 +34,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
   let runners: ServiceProcess[];
   let redis: Redis;
   let pid: string;
-  let watcher: { faults: string[]; stop(): Promise<void> };
+  let watcher: { violations: string[]; stop(): Promise<void> };
   /** Every value that the pillar has had or is about to have. */
   const values: string[] = [];
 
@@ -120,7 +120,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
       }
     })();
     return {
-      faults: violations,
+      violations,
       async stop() {
         stopping.abort();
         await running;
@@ -207,7 +207,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
         );
         for (const minion of MINIONS) await assert.rejects(stat(getRulesDir(minion, 'rules.new')), /ENOENT/u);
         await Promise.all([hook, refusingHook].map((file) => rm(file, { force: true })));
-        assert.deepEqual(watcher.faults, []);
+        assert.deepEqual(watcher.violations, []);
       });
     }
   }
@@ -229,6 +229,6 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
     for (const minion of MINIONS) assert.notEqual(await readMotd(minion), value);
     await stopped.kill('SIGCONT');
     await waitUntilApplied(value);
-    assert.deepEqual(watcher.faults, []);
+    assert.deepEqual(watcher.violations, []);
   });
 });

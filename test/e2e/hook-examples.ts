@@ -1,5 +1,5 @@
 /** A hook, the command that runs it by hand, and what it prints. */
-export type HookExample = { event: string; name: string; script: string; command: string; says: string };
+export type HookExample = { event: string; name: string; script: string; command: string; output: string };
 
 /** One hook for each event that has no section under "Examples" in docs/automation/hooks.md. */
 export const EXTRA_HOOK_EXAMPLES: readonly HookExample[] = [
@@ -12,7 +12,7 @@ case ",$RUDDER_NODE_ROLES," in
 esac
 echo "$RUDDER_NODE_ID may go"`,
     command: 'hooks run node-pre-deletion --master salt-east --minion shop-1.example',
-    says: 'shop-1.example may go',
+    output: 'shop-1.example may go',
   },
   {
     event: 'node-inventory-received-pending',
@@ -20,7 +20,7 @@ echo "$RUDDER_NODE_ID may go"`,
     script: `#!/bin/sh
 echo "$RUDDER_NODE_HOSTNAME ($RUDDER_NODE_OS_STRING) wants to be a minion of $RUDDER_NODE_POLICY_SERVER_ID"`,
     command: 'hooks run node-inventory-received-pending --master salt-east --minion shop-1.example',
-    says: 'shop-1.example (Debian GNU/Linux 13) wants to be a minion of salt-east',
+    output: 'shop-1.example (Debian GNU/Linux 13) wants to be a minion of salt-east',
   },
   {
     event: 'node-inventory-received-accepted',
@@ -30,7 +30,7 @@ file=\${TMPDIR:-/tmp}/addresses-$RUDDER_NODE_ID
 echo "$RUDDER_NODE_IPS" > "$file"
 echo "$RUDDER_NODE_ID has $(wc -w < "$file") addresses"`,
     command: 'hooks run node-inventory-received-accepted --master salt-east --minion shop-1.example',
-    says: 'shop-1.example has 2 addresses',
+    output: 'shop-1.example has 2 addresses',
   },
   {
     event: 'node-inventory-received-failed',
@@ -39,7 +39,7 @@ echo "$RUDDER_NODE_ID has $(wc -w < "$file") addresses"`,
 echo "unusable: \${RUDDER_INVENTORY_PATH##*/}: $COLONNADE_ERROR_MESSAGE"`,
     command:
       'hooks run node-inventory-received-failed --set RUDDER_INVENTORY_PATH=/srv/inventories/shop-9.json --set COLONNADE_ERROR_MESSAGE=no-JSON',
-    says: 'unusable: shop-9.json: no-JSON',
+    output: 'unusable: shop-9.json: no-JSON',
   },
   {
     event: 'node-post-acceptance',
@@ -48,7 +48,7 @@ echo "unusable: \${RUDDER_INVENTORY_PATH##*/}: $COLONNADE_ERROR_MESSAGE"`,
 echo "$RUDDER_NODE_HOSTNAME is accepted, but the inventory of others is closed today"
 exit 33`,
     command: 'hooks run node-post-acceptance --master salt-east --minion shop-1.example',
-    says: 'shop-1.example is accepted, but the inventory of others is closed today',
+    output: 'shop-1.example is accepted, but the inventory of others is closed today',
   },
   {
     event: 'node-post-deletion',
@@ -57,7 +57,7 @@ exit 33`,
 rm -f "\${TMPDIR:-/tmp}/addresses-$RUDDER_NODE_ID"
 echo "nothing of $RUDDER_NODE_ID is left"`,
     command: 'hooks run node-post-deletion --master salt-east --minion shop-1.example',
-    says: 'nothing of shop-1.example is left',
+    output: 'nothing of shop-1.example is left',
   },
   {
     event: 'policy-generation-pre-start',
@@ -66,7 +66,7 @@ echo "nothing of $RUDDER_NODE_ID is left"`,
 [ ! -e /etc/colonnade/freeze ] || { echo "the estate is frozen" >&2; exit 1; }
 echo "go"`,
     command: 'hooks run policy-generation-pre-start',
-    says: 'go',
+    output: 'go',
   },
   {
     event: 'policy-generation-started',
@@ -74,7 +74,7 @@ echo "go"`,
     script: `#!/bin/sh
 echo "a generation began in \${RUDDER_GENERATION_DATETIME%%-*}" | sed 's/[0-9][0-9]*/a year/'`,
     command: 'hooks run policy-generation-started',
-    says: 'a generation began in a year',
+    output: 'a generation began in a year',
   },
   {
     event: 'policy-generation-node-finished',
@@ -82,7 +82,7 @@ echo "a generation began in \${RUDDER_GENERATION_DATETIME%%-*}" | sed 's/[0-9][0
     script: `#!/bin/sh
 test -s "$RUDDER_POLICIES_DIRECTORY_CURRENT/pillar.json" && echo "$RUDDER_NODE_ID has policies"`,
     command: 'hooks run policy-generation-node-finished --master salt-east --minion shop-1.example',
-    says: 'shop-1.example has policies',
+    output: 'shop-1.example has policies',
   },
   {
     event: 'policy-generation-failed',
@@ -90,7 +90,7 @@ test -s "$RUDDER_POLICIES_DIRECTORY_CURRENT/pillar.json" && echo "$RUDDER_NODE_I
     script: `#!/bin/sh
 [ -r "$RUDDER_ERROR_MESSAGE_PATH" ] && tail -n +2 "$RUDDER_ERROR_MESSAGE_PATH" || echo "no reason given"`,
     command: 'hooks run policy-generation-failed',
-    says: 'no reason given',
+    output: 'no reason given',
   },
   {
     event: 'pillar-changed',
@@ -99,7 +99,7 @@ test -s "$RUDDER_POLICIES_DIRECTORY_CURRENT/pillar.json" && echo "$RUDDER_NODE_I
 echo "$COLONNADE_EVENT_TYPE of $COLONNADE_EVENT_SUBJECT"`,
     command:
       'hooks run pillar-changed --set COLONNADE_EVENT_TYPE=colonnade.pillar.updated.v1 --set COLONNADE_EVENT_SUBJECT=/pillars/1 --set COLONNADE_EVENT_DATA={}',
-    says: 'colonnade.pillar.updated.v1 of /pillars/1',
+    output: 'colonnade.pillar.updated.v1 of /pillars/1',
   },
   {
     event: 'review-changed',
@@ -108,7 +108,7 @@ echo "$COLONNADE_EVENT_TYPE of $COLONNADE_EVENT_SUBJECT"`,
 echo "see $COLONNADE_EVENT_SUBJECT"`,
     command:
       'hooks run review-changed --set COLONNADE_EVENT_TYPE=colonnade.proposal.created.v1 --set COLONNADE_EVENT_SUBJECT=/proposals/0my5sy05jf91 --set COLONNADE_EVENT_DATA={}',
-    says: 'see /proposals/0my5sy05jf91',
+    output: 'see /proposals/0my5sy05jf91',
   },
   {
     event: 'key-changed',
@@ -117,7 +117,7 @@ echo "see $COLONNADE_EVENT_SUBJECT"`,
 echo "copy the keyring: $COLONNADE_EVENT_TYPE"`,
     command:
       'hooks run key-changed --set COLONNADE_EVENT_TYPE=colonnade.key.activated.v1 --set COLONNADE_EVENT_SUBJECT=/keys/pillars --set COLONNADE_EVENT_DATA={}',
-    says: 'copy the keyring: colonnade.key.activated.v1',
+    output: 'copy the keyring: colonnade.key.activated.v1',
   },
   {
     event: 'tls-rotated',
@@ -127,7 +127,7 @@ case $COLONNADE_EVENT_TYPE in colonnade.tls.secrets_synced.v1|colonnade.tls.node
 echo "certificate of $COLONNADE_EVENT_SUBJECT is new"`,
     command:
       'hooks run tls-rotated --set COLONNADE_EVENT_TYPE=colonnade.tls.secrets_synced.v1 --set COLONNADE_EVENT_SUBJECT=main --set COLONNADE_EVENT_DATA={}',
-    says: 'certificate of main is new',
+    output: 'certificate of main is new',
   },
   {
     event: 'audit-alert',
@@ -136,6 +136,6 @@ echo "certificate of $COLONNADE_EVENT_SUBJECT is new"`,
 echo "ALERT $COLONNADE_EVENT_SUBJECT"`,
     command:
       'hooks run audit-alert --set COLONNADE_EVENT_TYPE=colonnade.audit.alert.v1 --set COLONNADE_EVENT_SUBJECT=/audit/webhook --set COLONNADE_EVENT_DATA={}',
-    says: 'ALERT /audit/webhook',
+    output: 'ALERT /audit/webhook',
   },
 ];

@@ -18,7 +18,7 @@ function readExamples(): HookExample[] {
     /^### ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
   return [...text.matchAll(section)].map(
     ([, event = '', name = '', script = '', command = '', output = '']) => {
-      return { event, name, script, command, says: output };
+      return { event, name, script, command, output };
     },
   );
 }
@@ -73,7 +73,7 @@ describe('the examples in docs/automation/hooks.md', () => {
     assert.deepEqual(examples.map(({ event }) => event).sort(), [...HOOK_EVENT_NAMES].sort());
   });
 
-  for (const { event, name, script, command, says } of examples) {
+  for (const { event, name, script, command, output } of examples) {
     test(event, async () => {
       if (event === 'policy-generation-finished') await updateLast();
       const file = path.join(world.stack.hooksDir, event, name);
@@ -81,7 +81,7 @@ describe('the examples in docs/automation/hooks.md', () => {
       const { code, stdout, stderr } = await cli.pipe([...command.split(' '), '--json']);
       assert.equal(code, 0, stdout + stderr);
       const { results } = JSON.parse(stdout) as { results: { hook: string; message: string }[] };
-      assert.equal(results.find(({ hook }) => hook === name)?.message, says, stdout);
+      assert.equal(results.find(({ hook }) => hook === name)?.message, output, stdout);
     });
   }
 });

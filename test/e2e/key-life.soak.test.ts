@@ -35,7 +35,7 @@ type Version = {
 };
 type Sample = { startMs: number; kid: string };
 /** A process that can be told when to die, and is then restarted. */
-type KillableProcess = { process: ServiceProcess; orderFile: string; back: Promise<void> };
+type KillableProcess = { process: ServiceProcess; orderFile: string; restarted: Promise<void> };
 
 describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
   let stack: TestStack;
@@ -85,7 +85,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       'crypto-kms-2': second,
       'pillar-api': api,
     })) {
-      const killable = { process, orderFile: getOrderFile(processName), back: Promise.resolve() };
+      const killable = { process, orderFile: getOrderFile(processName), restarted: Promise.resolve() };
       killables.set(processName, killable);
       restartOnExit(killable);
     }
@@ -107,10 +107,12 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
 
   /** Requests a merge. A timeout counts as failing closed, so it is returned as an error reply. */
   const merge = () =>
-    bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 }).catch((error: ColonnadeError) => {
-      if (error.code !== 'unavailable') throw error;
-      return { ok: false as const, error: { code: error.code, message: error.message } };
-    });
+    bridge
+      .requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })
+      .catch((error: ColonnadeError) => {
+        if (error.code !== 'unavailable') throw error;
+        return { ok: false as const, error: { code: error.code, message: error.message } };
+      });
   const get = async (url: string) => toPlain((await stack.api.call('GET', url)).value ?? null) as never;
   const fetchVersions = async () =>
     ((await get('/keys')) as { items: Version[] }).items.filter(({ name }) => name === 'pillars');
@@ -164,10 +166,10 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
   }
 
   function restartOnExit(killable: KillableProcess): void {
-    void killable.process.endedByItself().then(({ signal }) => {
+    void killable.process.waitForUnexpectedExit().then(({ signal }) => {
       if (signal !== 'SIGKILL') problems.push(`${killable.process.name} ended with ${signal}`);
       deaths += 1;
-      killable.back = restart(killable);
+      killable.restarted = restart(killable);
     });
   }
 
@@ -201,9 +203,9 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       return undefined;
     };
     await waitFor(description, attempt, { limitMs: 60_000 });
-    for (const { orderFile, back } of killables.values()) {
+    for (const { orderFile, restarted } of killables.values()) {
       await clearKillPoint(orderFile);
-      await back;
+      await restarted;
     }
     await assertCompleteMerge(description);
   }

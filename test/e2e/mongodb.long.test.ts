@@ -22,7 +22,7 @@ const WRITES = 60;
 const [skip, skipOwnServer] = [await skipWithoutMongo(), await skipWithoutMongod()];
 
 const requestPillar = (bridge: BridgeClient) =>
-  bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
+  bridge.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
 
 async function fetchMerged(bridge: BridgeClient): Promise<Record<string, unknown>> {
   const reply = await requestPillar(bridge);
@@ -54,7 +54,7 @@ describe('the full stack on MongoDB', () => {
       }
     }
     await mongo.members[0]?.kill('SIGKILL');
-    const outageReply = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+    const outageReply = await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
     assert.equal(outageReply.ok ? 'ok' : outageReply.error.code, 'unavailable');
     await mongo.members[0]?.restart();
     const recoveredPillar = await waitFor('merges to come back', () => fetchMerged(bridge), {

@@ -61,7 +61,7 @@ describe('the plaintext of a secret', () => {
     const disk = await scanFolderForSecrets(stack.stack.dir, SECRETS);
     const temp = await scanFolderForSecrets(tempPath, SECRETS);
     assert.ok(disk.files > 15, `only ${disk.files} files were searched`);
-    assert.deepEqual([...outputs, ...disk.traces, ...temp.traces], []);
+    assert.deepEqual([...outputs, ...disk.leaks, ...temp.leaks], []);
   });
 
   test('would be found, because the search detects every encoding that it knows', () => {
@@ -95,7 +95,7 @@ async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Prom
   for (const [i, value] of values.entries())
     pids.push((await write.pillar(minion, `secret_${i}`, value, true)).pid);
   for (let i = 0; i < 20; i++) {
-    const reply = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+    const reply = await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
     assert.ok(reply.ok && (reply.pillar as Record<string, Value>).secret_0 === SECRETS[0]);
   }
   const revealed = await api.call('POST', `/pillars/${pids[0]}/reveal`);
@@ -103,7 +103,7 @@ async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Prom
   await write.remove(pids[0] as string);
   await write.pillar(minion, 'secret_0', SECRETS[0] as string, true);
   await stack.mergers[0]?.restart();
-  assert.ok((await bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
+  assert.ok((await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
 }
 
 /** Values tend to leak through error messages, so send secrets in all the wrong places. */
@@ -136,7 +136,7 @@ async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): P
   assert.equal(broken.status, 400);
   assert.deepEqual(findSecretLeaks('syntax error', Buffer.from(await broken.text()), SECRETS), []);
   await stack.kms.kill('SIGKILL');
-  const failed = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+  const failed = await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
   assert.ok(!failed.ok);
   assert.deepEqual(findSecretLeaks('bridge error', Buffer.from(failed.error.message), SECRETS), []);
   await api.send('POST', '/pillars', fromPlain({ ...minion, name: 'y', value: secret, is_secret: true }));

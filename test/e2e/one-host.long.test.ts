@@ -22,7 +22,9 @@ describe('a single-host installation', () => {
     for (const file of ['salt-east.json', 'loaded']) await rm(path.join(folder, file));
     const renewed = (await load()).get('salt-east');
     assert.ok(renewed !== undefined && renewed.token !== first?.token);
-    const reply = await stack.bridge(renewed).ask({ minionId: 'shop-1.example', pillarenv: 'auto' });
+    const reply = await stack
+      .bridge(renewed)
+      .requestPillar({ minionId: 'shop-1.example', pillarenv: 'auto' });
     assert.ok(reply.ok);
   });
 

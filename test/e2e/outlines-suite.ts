@@ -47,7 +47,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
   });
   after(() => world?.[Symbol.asyncDispose]());
 
-  const requestPillar = (minionId = 'db-1.example') => bridge.ask({ minionId, pillarenv: 'auto' });
+  const requestPillar = (minionId = 'db-1.example') => bridge.requestPillar({ minionId, pillarenv: 'auto' });
   async function fetchPillar(minionId?: string) {
     const reply = await requestPillar(minionId);
     assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
@@ -135,7 +135,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
       toPlainBody(await world.api.call('POST', '/pillars/search', { value: text })).items.length;
     assert.deepEqual([await countMatches('"name":"b"'), await countMatches('A256GCM')], [1, 0]);
     assert.deepEqual(
-      (await scanFolderForSecrets(world.stack.dir, ['first-admin-text', 'text-of-a'])).traces,
+      (await scanFolderForSecrets(world.stack.dir, ['first-admin-text', 'text-of-a'])).leaks,
       [],
     );
   });
@@ -149,7 +149,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     assertResponse(await put(pid, yaml('password: was-plain-at-first\nfrom: !ref colonnade:minion')), 200);
     assert.deepEqual(await listPurgedFlags(), [false, false]);
     const folder = path.join(world.stack.dir, 'hooks', 'share');
-    const findTracesInShare = async () => (await scanFolderForSecrets(folder, ['was-plain-at-first'])).traces;
+    const findTracesInShare = async () => (await scanFolderForSecrets(folder, ['was-plain-at-first'])).leaks;
     await waitFor('the hooks to have the plain field', async () => (await findTracesInShare()).length > 0, {
       limitMs: 60_000,
       everyMs: 200,
@@ -269,7 +269,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     assertResponse(await move(), 403, /in every scope/u);
     await write.remove(pid);
     assert.ok((await move()).status < 300);
-    const reply = await other.ask({ minionId: 'mover', pillarenv: 'auto' });
+    const reply = await other.requestPillar({ minionId: 'mover', pillarenv: 'auto' });
     assert.equal(reply.ok && (reply.pillar as ValueObject).node, 'm2');
   });
 
@@ -397,7 +397,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     await create(full as object, 'listen', '{http: 80, https: 443}');
     const { pid } = await create(lean as object, 'listen', 'http: !remove');
     const fetchListen = async (minionId: string) => {
-      const reply = await master.ask({ minionId, pillarenv: 'auto' });
+      const reply = await master.requestPillar({ minionId, pillarenv: 'auto' });
       return reply.ok ? toPlainBody({ value: reply.pillar }).listen : reply.error.message;
     };
     assert.deepEqual([await fetchListen('web-1'), await fetchListen('test-1')], [{ https: 443 }, undefined]);
@@ -425,7 +425,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     const post = (name: string, text: string, query = '') =>
       world.api.send('POST', `/pillars${query}`, { ...target, name, outline: yaml(text) });
     const fetchBalancer = async () => {
-      const reply = await master.ask({ minionId: 'lb', pillarenv: 'auto' });
+      const reply = await master.requestPillar({ minionId: 'lb', pillarenv: 'auto' });
       return reply.ok ? toPlainBody({ value: reply.pillar }).balancer : reply.error.message;
     };
     await write.collection('sites');

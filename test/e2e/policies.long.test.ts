@@ -86,7 +86,7 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   const estate = createEstateWriter(world.api);
   const bridge = world.bridge(await world.addMaster('held'));
   const fetchServed = async (minionId = 'web-1', pillarenv = 'auto') => {
-    const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 20_000 });
+    const reply = await bridge.requestPillar({ minionId, pillarenv, ttlMs: 20_000 });
     return reply.ok ? stringifyOrdered(reply.pillar) : reply.error.code;
   };
   const change = async (method: 'PUT' | 'POST', url: string, action: string, body: object) => {
@@ -130,7 +130,7 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   await estate.collection('later');
   await change('PUT', '/masters/held/minions/web-1', '', { collections: ['web', 'later'] });
   const fetchCollections = async () => {
-    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
     return reply.ok && reply.collections;
   };
   assert.deepEqual(await fetchCollections(), ['web']);

@@ -20,7 +20,7 @@ describe('a merge that starts after a write was acknowledged returns that write,
   after(async () => stack[Symbol.asyncDispose]());
 
   async function fetchMerged(minionId: string): Promise<{ [name: string]: Value }> {
-    const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 5000 });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 5000 });
     assert.ok(reply.ok, JSON.stringify(reply.ok ? '' : reply.error));
     return reply.pillar as { [name: string]: Value };
   }

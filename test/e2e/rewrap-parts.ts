@@ -55,7 +55,7 @@ export async function rewrapAndClose(store: EstateStore, keys: KekProvider): Pro
         ),
       }),
     },
-    events: { rewrapped() {}, rewrapFaulty() {} },
+    telemetry: { rewrapped() {}, rewrapValueFailed() {} },
     checkLease: lease.check,
     perSecond: 1_000_000,
     signal: new AbortController().signal,

@@ -65,7 +65,7 @@ describe('requests from a Salt.Box client', () => {
     return response.body;
   };
   const fetchMerged = async (pillarenv: string, minionId = 'web') => {
-    const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 5000 });
+    const reply = await bridge.requestPillar({ minionId, pillarenv, ttlMs: 5000 });
     return reply.ok ? toPlain(reply.pillar) : reply.error.code;
   };
 

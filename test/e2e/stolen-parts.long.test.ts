@@ -200,7 +200,7 @@ describe('an attacker with', () => {
     const editor = await createClientWithRoles('editor');
     const bridge = stack.bridge(m1);
     const fetchMerged = async () => {
-      const reply = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+      const reply = await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
       assert.ok(reply.ok, stringify(reply));
       return findLeakedSecrets(stringify(reply.pillar));
     };
@@ -219,7 +219,7 @@ describe('an attacker with', () => {
 
   test("the bridge's Redis finds no credentials in it for the store, the bus or the KMS", async () => {
     const bridge = stack.bridge(m1);
-    assert.ok((await bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
+    assert.ok((await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
     const { redis, secrets, storePath } = stack.stack;
     const { host, port, adminUser: username } = redis;
     const admin = new Redis({

@@ -58,7 +58,7 @@ async function addRecipe(name: string, recipe: object): Promise<void> {
 async function receive() {
   const login = { username: master.redisUser, password: master.redisPassword };
   await using bridge = connectBridge({ host: stack.redis.host, port: stack.redis.port, ...master, ...login });
-  const reply = await bridge.ask({ minionId: 'web', pillarenv: 'base' });
+  const reply = await bridge.requestPillar({ minionId: 'web', pillarenv: 'base' });
   assert.ok(reply.ok);
   return toPlain(reply.pillar) as { daily: string; yearly: string; later: string; tls: { cert: string } };
 }
@@ -71,7 +71,7 @@ async function restart(whileStopped?: () => Promise<void>): Promise<void> {
 
 async function waitForWarning(line: RegExp): Promise<void> {
   await waitUntil(String(line), async () => {
-    assert.match(await health().warnings(), line);
+    assert.match(await health().fetchWarningText(), line);
     return true;
   });
 }
@@ -85,9 +85,9 @@ async function waitForKeyRotation(): Promise<void> {
 }
 
 async function passTime(ms: number): Promise<void> {
-  await host.passTime(ms);
+  await host.advanceTime(ms);
   const dateMs = host.nowMs();
-  await waitUntil('the new date', async () => Date.parse((await health().report()).at) >= dateMs);
+  await waitUntil('the new date', async () => Date.parse((await health().fetchReport()).at) >= dateMs);
 }
 
 before(async () => {
@@ -142,7 +142,7 @@ test('after a jump ahead is corrected, certificates, generations and schedules r
   assert.equal((await receive()).yearly, earlier.yearly);
   await passTime(30 * DAY_MS);
   await waitForKeyRotation();
-  await waitUntil('no warning', async () => !(await health().warnings()).includes('deleted by age'));
+  await waitUntil('no warning', async () => !(await health().fetchWarningText()).includes('deleted by age'));
 });
 
 test('after a start under a later date, nothing is deleted until the services have run for a day', async () => {
@@ -161,7 +161,7 @@ test('after a start under a later date, nothing is deleted until the services ha
     await writeFile(auditFile, gzipSync(''));
     const until_s = Math.round((host.nowMs() + DAY_MS) / 1000);
     await writeFile(revocation, JSON.stringify({ until_s }), { mode: 0o600 });
-    await host.passTime(400 * DAY_MS);
+    await host.advanceTime(400 * DAY_MS);
   });
   const allServices = 'audit-sink, crypto-kms, hook-runner, pillar-api';
   await waitForWarning(new RegExp(`400 days later.*${allServices}.*24 hours`, 'u'));
@@ -178,5 +178,5 @@ test('after a start under a later date, nothing is deleted until the services ha
 
   await passTime(12 * HOUR_MS);
   await waitUntil('the deletions', async () => !Object.values(await findRetained()).includes(true));
-  await waitUntil('no warning', async () => !(await health().warnings()).includes('deleted by age'));
+  await waitUntil('no warning', async () => !(await health().fetchWarningText()).includes('deleted by age'));
 });

@@ -63,7 +63,7 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
     return info.num_pending > 0 ? info.cluster?.leader : undefined;
   });
   await assert.rejects(createExchangeTestClient(stack, { servers }).login('shop', host.key), /certificate/u);
-  await cluster.named(leader).kill('SIGKILL');
+  await cluster.getServer(leader).kill('SIGKILL');
   await publish(ids.slice(100));
   assert.deepEqual(new Set((await host.receive(200)).map(({ id }) => id)), new Set(ids));
   for (const line of [

@@ -63,7 +63,7 @@ after(async () => {
   await world[Symbol.asyncDispose]();
   server.close();
 });
-const { as, admin, login, register, withStreams } = createExchangeTestClient(world.stack);
+const { withToken, admin, login, register, withStreams } = createExchangeTestClient(world.stack);
 
 /** Registers a service that subscribes to its own events. */
 const registerEchoService = (id: string, overrides: object = {}) =>
@@ -305,7 +305,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     await admin(`DELETE /services/native/enrolments/${host.enrolment}`);
     await nats.closed();
     await assert.rejects(host.login(), /Authorization/u);
-    assert.equal((await as(host.key)('POST /identity/token')).status, 401);
+    assert.equal((await withToken(host.key)('POST /identity/token')).status, 401);
   });
 
   test('a service can use only its own name', async (t) => {
@@ -390,7 +390,13 @@ describe('the exchange', { concurrency: 3 }, () => {
   test("the exchange's key gives no access to Colonnade's own NATS", async () => {
     const key = readFileSync(`${world.stack.dir}/secrets/exchange-key`, 'utf8').trim();
     const logger = { info() {}, warn() {}, error() {} };
-    const unused = { logger, replicas: 1, attemptsS: [1], admit: async () => undefined, take() {} };
+    const unused = {
+      logger,
+      replicas: 1,
+      attemptsS: [1],
+      authenticate: async () => undefined,
+      onPublication() {},
+    };
     await assert.rejects(
       connectExchange({ servers: world.stack.nats.url, key, fitness: undefined, ...unused }),
       /does not accept/u,
@@ -423,21 +429,21 @@ describe('the exchange', { concurrency: 3 }, () => {
 
   test('only the same host can repeat an enrolment, and its key works only for getting tokens', async () => {
     await register('patient', {});
-    const enroll = as((await admin('POST /services/patient/enrolments')).token);
+    const enroll = withToken((await admin('POST /services/patient/enrolments')).token);
     const secret = 'a'.repeat(32);
     await enroll('POST /identity/enrol', { secret });
     const { key } = await enroll('POST /identity/enrol', { secret });
     for (const body of [{ secret: 'b'.repeat(32) }, undefined])
       assert.equal((await enroll('POST /identity/enrol', body)).status, 401);
-    assert.equal((await as(key)('GET /identity')).status, 401);
-    const { token } = await as(key)('POST /identity/token');
-    assert.equal((await as(token)('GET /identity')).sub, 'service:patient');
+    assert.equal((await withToken(key)('GET /identity')).status, 401);
+    const { token } = await withToken(key)('POST /identity/token');
+    assert.equal((await withToken(token)('GET /identity')).sub, 'service:patient');
   });
 
   test("wrong keys and other hosts do not count against a valid key's rate limit", async () => {
     const [host, otherHost] = [await register('rated', {}), await register('rated-too', {})];
     const fetchRemainingQuota = async (key: string) =>
-      (await as(key)('POST /identity/token')).headers.get('ratelimit-remaining');
+      (await withToken(key)('POST /identity/token')).headers.get('ratelimit-remaining');
     await fetchRemainingQuota(host.key);
     for (const key of [otherHost.key, otherHost.key, `${host.key}0`]) await fetchRemainingQuota(key);
     assert.equal(await fetchRemainingQuota(host.key), '99999');
@@ -464,12 +470,12 @@ describe('the exchange', { concurrency: 3 }, () => {
         ...keys,
       });
       const key = prefix + (await sign({}));
-      assert.equal((await as(key)('POST /identity/token')).status, 201);
+      assert.equal((await withToken(key)('POST /identity/token')).status, 201);
       await (await login('pods', key)).close();
       for (const token of invalidTokens)
-        assert.equal((await as(prefix + token)('POST /identity/token')).status, 401);
+        assert.equal((await withToken(prefix + token)('POST /identity/token')).status, 401);
       await admin(`DELETE /services/pods/enrolments/${id}`);
-      assert.equal((await as(key)('POST /identity/token')).status, 401);
+      assert.equal((await withToken(key)('POST /identity/token')).status, 401);
     }
   });
 });

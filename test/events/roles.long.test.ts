@@ -51,7 +51,7 @@ test('the api role accepts events only over HTTP and delivers none, which health
 test('the events role accepts, counts and delivers events, and serves nothing else', async () => {
   await using api = await startDeliverer(stack, { API_ROLE: 'events', AUDIT_POLICY_FILE: POLICY });
   const outside = createExchangeTestClient({ ...stack, api });
-  const call = outside.as(shop.token);
+  const call = outside.withToken(shop.token);
   await eventually('all groups', async () => (await sumSeries(api, 'delivery_groups')) === 8);
   for (let batch = 0; batch < 20; batch += 1) {
     const { status, text } = await call(

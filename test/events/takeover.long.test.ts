@@ -68,10 +68,10 @@ async function startFixture(resources: AsyncDisposableStack) {
     sent,
     publish,
     readInbox,
-    untilIn: waitForEvent,
+    waitForEvent,
     start: async (root?: string) => resources.use(await startDeliverer(stack, env, root)),
     /** Waits until every reader has an event that has yet to be published. */
-    async untilFlowing() {
+    async waitUntilFlowing() {
       const next = `n${sent.length + 1}`;
       for (const id of READERS) await waitForEvent(id, next);
     },
@@ -79,7 +79,7 @@ async function startFixture(resources: AsyncDisposableStack) {
 }
 
 /** Publishes throughout `work`, and then checks that every event has entered every inbox in order. */
-async function runUnderLoad({ publish, sent, untilIn, readInbox }: Fixture, work: () => Promise<void>) {
+async function runUnderLoad({ publish, sent, waitForEvent, readInbox }: Fixture, work: () => Promise<void>) {
   let isDone = false;
   const keepPublishing = async () => {
     while (!isDone || sent.length < 100) await publish().then(() => sleep(150));
@@ -89,7 +89,7 @@ async function runUnderLoad({ publish, sent, untilIn, readInbox }: Fixture, work
   });
   await Promise.all([working, keepPublishing()]);
   for (const id of READERS) {
-    await untilIn(id, sent.at(-1) ?? '');
+    await waitForEvent(id, sent.at(-1) ?? '');
     assert.deepEqual(await readInbox(id), sent);
   }
   assert.deepEqual(await readInbox('bystander'), []);
@@ -119,9 +119,9 @@ async function freeze({ storePath }: Stack, victim: ServiceProcess): Promise<Asy
 
 /** Changes a pattern, and freezes and then kills `victim`. */
 async function injectFaults(fixture: Fixture, survivor: ServiceProcess, victim: ServiceProcess) {
-  const { admin, sent, untilFlowing } = fixture;
+  const { admin, sent, waitUntilFlowing } = fixture;
   await waitUntilBalanced(survivor, victim);
-  await untilFlowing();
+  await waitUntilFlowing();
   for (const deliverer of [survivor, victim])
     await eventually(
       'deliveries by both',
@@ -131,14 +131,14 @@ async function injectFaults(fixture: Fixture, survivor: ServiceProcess, victim: 
   const firstExpected = sent.length + 1;
   {
     await using _frozen = await freeze(fixture.stack, victim);
-    await untilFlowing();
+    await waitUntilFlowing();
   }
   await waitUntilBalanced(survivor, victim);
-  await untilFlowing();
+  await waitUntilFlowing();
   await victim.kill('SIGKILL');
-  await untilFlowing();
+  await waitUntilFlowing();
   const expectedIds = sent.slice(firstExpected);
-  await fixture.untilIn('fickle', expectedIds.at(-1) ?? '');
+  await fixture.waitForEvent('fickle', expectedIds.at(-1) ?? '');
   assert.deepEqual(
     (await fixture.readInbox('fickle')).filter((id) => expectedIds.includes(id)),
     expectedIds,
@@ -167,13 +167,13 @@ test('two processes share the subscribers, and freezing or killing one loses not
       await fixture.publish();
       await fixture.withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
     }
-    for (const id of READERS) await fixture.untilIn(id, GAP);
+    for (const id of READERS) await fixture.waitForEvent(id, GAP);
   });
 
   await t.test('a recreated stream gives a gap, and is then read from its start', async () => {
     await fixture.register('newcomer', { subscription: { events: ['shop:note'] } });
     await fixture.publish();
-    await fixture.untilIn('newcomer', fixture.sent.at(-1) ?? '');
+    await fixture.waitForEvent('newcomer', fixture.sent.at(-1) ?? '');
     const { stack, withStreams } = fixture;
     const { config } = await withStreams('provisioner', (streams) => streams.info('EVENTS_EXTERNAL'));
     await stack.nats.kill('SIGKILL');
@@ -183,7 +183,7 @@ test('two processes share the subscribers, and freezing or killing one loses not
     await withStreams('provisioner', (streams) => streams.add(config));
     await fixture.publish();
     const [before, after = ''] = fixture.sent.slice(-2);
-    await fixture.untilIn('newcomer', after);
+    await fixture.waitForEvent('newcomer', after);
     assert.deepEqual(await fixture.readInbox('newcomer'), [before, GAP, after]);
   });
 });
@@ -194,17 +194,17 @@ soakTest('an upgrade from 0.5.0 and a rollback under load lose nothing and keep 
   const fixture = await startFixture(resources);
   const old = await fixture.start(release);
   await runUnderLoad(fixture, async () => {
-    await fixture.untilFlowing();
+    await fixture.waitUntilFlowing();
     const [survivor, victim] = await Promise.all([fixture.start(), fixture.start()]);
-    await fixture.untilFlowing();
+    await fixture.waitUntilFlowing();
     for (const deliverer of [survivor, victim])
       assert.equal(await sumSeries(deliverer, 'delivery_groups'), 0);
     await old.kill('SIGTERM');
     await injectFaults(fixture, survivor, victim);
     await old.restart();
-    await fixture.untilFlowing();
+    await fixture.waitUntilFlowing();
     await waitUntilBalanced(survivor);
     await survivor.kill('SIGTERM');
-    await fixture.untilFlowing();
+    await fixture.waitUntilFlowing();
   });
 });

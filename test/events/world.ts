@@ -79,5 +79,5 @@ export function createExchangeTestClient(stack: Stack, exchange: ConnectionOptio
     });
     return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
   };
-  return { as: withToken, admin, login, register, withStreams };
+  return { withToken, admin, login, register, withStreams };
 }

@@ -110,11 +110,11 @@ export async function addKubernetes(
   const cluster = createClusterAdmin(kube.call);
   const ca = createTestCa(dir, 'ca');
   const { cert, key } = ca.issue('ingress');
-  for (const name of ['ingress', 'shop']) await cluster.namespace(name);
-  await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert });
+  for (const name of ['ingress', 'shop']) await cluster.createNamespace(name);
+  await cluster.createSecret('ingress', { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert });
   const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
   resources.use(await startRotator(await writeRestrictedKubeconfig(kube, dir), bus));
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
   await cluster.apply('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
-  await cluster.until('common-tls', 'Ready', 'True Rotated');
+  await cluster.waitForCondition('common-tls', 'Ready', 'True Rotated');
 }

@@ -134,7 +134,7 @@ test("Colonnade runs on a company's servers, next to another application", {
   await redis.addUser([master.redisUser, ...master.redisAclRules]);
   const login = { username: master.redisUser, password: master.redisPassword, token: master.token };
   const bridge = owner.use(connectBridge({ host: '127.0.0.1', port: redis.port, master: 'east', ...login }));
-  const requestPillar = () => bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+  const requestPillar = () => bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
   const readPillar = () =>
     waitFor(
       'the pillar',

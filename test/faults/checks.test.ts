@@ -181,7 +181,7 @@ test('detects a process that exits on its own, and restarts it', async () => {
   const exits = [{ code: 1, signal: null }];
   let restarts = 0;
   const part = {
-    endedByItself: () => (exits.length > 0 ? Promise.resolve(exits.pop()) : new Promise(() => {})),
+    waitForUnexpectedExit: () => (exits.length > 0 ? Promise.resolve(exits.pop()) : new Promise(() => {})),
     restart: async () => {
       restarts += 1;
     },

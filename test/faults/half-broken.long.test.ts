@@ -46,7 +46,7 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
   const login = { host: '127.0.0.1', port: stack.redis.port, username, password, master, token };
   const bridge = resources.use(connectBridge({ ...login, bridgeKey: stack.secrets.bridgeKey.publicKey }));
   const requestPillar = async () => {
-    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' });
     return reply.ok ? 'ok' : `${reply.error.code}: ${reply.error.message}`;
   };
   /** Redis serves its waiting readers in turn, so a merger that still reads gets some of these requests. */

@@ -39,7 +39,7 @@ async function injectDegradation(
   history: RunHistory,
   probe: Probe,
 ): Promise<void> {
-  const degradation = system.handicaps.find(
+  const degradation = system.degradations.find(
     (candidate) => candidate.kind === kind && candidate.target === target,
   );
   if (degradation === undefined) throw new Error(`unknown target: ${target}`);
@@ -50,7 +50,7 @@ async function injectDegradation(
   };
   await degradation.begin();
   try {
-    await degradation.untilAvoided();
+    await degradation.waitUntilAvoided();
     // Until it is noticed, a wrong clock makes valid grants and tokens look expired.
     const newViolations = history.violations.splice(previousCount);
     history.violations.push(
@@ -104,7 +104,11 @@ async function blackholeLink(target: string, system: SystemUnderTest, history: R
   const link = requireTarget(system.links, target);
   // NATS must notice the loss too, or it keeps sending requests to the lost client. Redis need not, because it only
   // sends replies.
-  const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
+  const sockets = link
+    .vanish()
+    .flatMap(({ clientSocket, serverSocket }) =>
+      target.endsWith('-nats') ? [clientSocket, serverSocket] : [clientSocket],
+    );
   const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
   await waitFor(`the silence of ${target} to be noticed`, isNoticed, DETECTION_WAIT).catch((error: Error) =>
     recordViolation(history, 'unnoticed', error.message),
@@ -146,7 +150,7 @@ async function restartWithRetry(name: string, part: RunningServer, history: RunH
 
 /** Records a violation and restarts the process if it exits unexpectedly. */
 export function watchForCrash(name: string, part: RunningServer, history: RunHistory): void {
-  void part.endedByItself().then(({ code, signal }) => {
+  void part.waitForUnexpectedExit().then(({ code, signal }) => {
     recordViolation(history, 'ended by itself', `${name}: ${signal ?? `exit code ${code}`}`);
     restartWithRetry(name, part, history).catch((error: Error) =>
       recordViolation(history, 'no recovery', error.message),

@@ -17,8 +17,8 @@ export type ProxyLink = AsyncDisposable & {
   vanish(): readonly SocketPair[];
 };
 
-/** `near` leads to the client, and `far` to the server. */
-type SocketPair = { near: Socket; far: Socket; hasVanished?: true };
+/** `clientSocket` leads to the client, and `serverSocket` to the server. */
+type SocketPair = { clientSocket: Socket; serverSocket: Socket; hasVanished?: true };
 
 /** @param targetPort the real server's port on 127.0.0.1 */
 export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
@@ -26,7 +26,7 @@ export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
   let state: 'open' | 'cut' | 'stalled' = 'open';
   const server = createServer((clientSocket) => {
     if (state === 'cut') return void clientSocket.on('error', () => {}).resetAndDestroy();
-    const pair = { near: clientSocket, far: connect(targetPort, '127.0.0.1') };
+    const pair = { clientSocket, serverSocket: connect(targetPort, '127.0.0.1') };
     pairs.add(pair);
     propagateClose(pair, () => void pairs.delete(pair));
     if (state === 'open') startForwarding(pair);
@@ -35,8 +35,8 @@ export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
   await once(server, 'listening');
   const listActivePairs = () => [...pairs].filter(({ hasVanished }) => !hasVanished);
   const resetAll = () => {
-    for (const { near, far } of pairs) {
-      for (const socket of [near, far]) if (!socket.destroyed) socket.resetAndDestroy();
+    for (const { clientSocket, serverSocket } of pairs) {
+      for (const socket of [clientSocket, serverSocket]) if (!socket.destroyed) socket.resetAndDestroy();
     }
   };
   return {
@@ -58,8 +58,8 @@ export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
       for (const pair of vanished) {
         pair.hasVanished = true;
         stopForwarding(pair);
-        pair.near.resume();
-        pair.far.resume();
+        pair.clientSocket.resume();
+        pair.serverSocket.resume();
       }
       return vanished;
     },
@@ -74,10 +74,10 @@ export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
 
 /** Closes each side when the other closes. Socket errors are expected and ignored. */
 function propagateClose(pair: SocketPair, onClosed: () => void): void {
-  const { near, far } = pair;
+  const { clientSocket, serverSocket } = pair;
   for (const [socket, peer] of [
-    [near, far],
-    [far, near],
+    [clientSocket, serverSocket],
+    [serverSocket, clientSocket],
   ] as const) {
     socket.setNoDelay(true);
     socket.on('error', () => {});
@@ -88,12 +88,12 @@ function propagateClose(pair: SocketPair, onClosed: () => void): void {
   }
 }
 
-function startForwarding({ near, far }: SocketPair): void {
-  near.pipe(far);
-  far.pipe(near);
+function startForwarding({ clientSocket, serverSocket }: SocketPair): void {
+  clientSocket.pipe(serverSocket);
+  serverSocket.pipe(clientSocket);
 }
 
-function stopForwarding({ near, far }: SocketPair): void {
-  near.unpipe(far).pause();
-  far.unpipe(near).pause();
+function stopForwarding({ clientSocket, serverSocket }: SocketPair): void {
+  clientSocket.unpipe(serverSocket).pause();
+  serverSocket.unpipe(clientSocket).pause();
 }

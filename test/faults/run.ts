@@ -111,13 +111,13 @@ export async function runFaults(options: FaultRunOptions): Promise<FaultRunResul
 
 /** Starts the bystanders and the polling of `health`, and returns the function that stops them. */
 function startWatching(
-  { bystanders, healthApis }: SystemUnderTest,
+  { backgroundClients, healthApis }: SystemUnderTest,
   history: RunHistory,
 ): () => Promise<void> {
   const stopping = new AbortController();
   const running = [
     pollHealth(healthApis, history, stopping.signal),
-    ...bystanders.map((client) => runBackgroundClient(client, history, stopping.signal)),
+    ...backgroundClients.map((client) => runBackgroundClient(client, history, stopping.signal)),
   ];
   return async () => {
     stopping.abort();
@@ -152,14 +152,14 @@ export async function startClients(
   let client = 0;
   const nextClient = () => ({ client: ++client, random: createRandom(seed * 1000 + client) });
   const writers = Array.from({ length: WRITERS }, () =>
-    runWriter({ ...shared, ...nextClient(), send, fixed: fixedPids }),
+    runWriter({ ...shared, ...nextClient(), send, fixedPids }),
   );
   const buildMasterOptions = (index: number): MasterOptions => ({
     ...shared,
     ...nextClient(),
     ttlMs,
     master: MASTERS[index] as string,
-    ask: (bridges[index] as (typeof bridges)[number]).ask,
+    ask: (bridges[index] as (typeof bridges)[number]).requestPillar,
   });
   const requesters = MASTERS.flatMap((_, index) =>
     Array.from({ length: REQUESTERS_PER_MASTER }, () => runMaster(buildMasterOptions(index))),
@@ -235,7 +235,7 @@ async function waitForRecovery(
 ): Promise<number> {
   const startedMs = performance.now();
   const areBackgroundClientsServed = async () =>
-    (await Promise.all(system.bystanders.map(({ attempt }) => attempt()))).every(Boolean);
+    (await Promise.all(system.backgroundClients.map(({ attempt }) => attempt()))).every(Boolean);
   const isRecovered = async () =>
     (await assertReady(system.services)) && (await probe()) && (await areBackgroundClientsServed());
   await waitFor('everything to work again', isRecovered, { limitMs: RECOVERY_TIMEOUT_MS, everyMs: 50 }).catch(

@@ -52,7 +52,7 @@ export type FaultTargets = {
   /** Links whose ends must notice when their packets vanish. */
   watchedLinks?: readonly string[];
   obstacles?: readonly string[];
-  handicaps?: readonly FaultChoice[];
+  degradations?: readonly FaultChoice[];
 };
 
 export function isDegradation(kind: FaultKind): boolean {
@@ -92,7 +92,7 @@ export function planFaults(seed: number, count: number, targets: FaultTargets): 
   const choices = listFaultChoices(targets);
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
   const vanishChoices = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
-  const { handicaps = [] } = targets;
+  const { degradations = [] } = targets;
   const steps: FaultStep[] = [];
   const sustainedChoices = shuffle(createRandom(seed + 1), listSustainableChoices(targets));
   let deck: FaultChoice[] = [];
@@ -108,9 +108,9 @@ export function planFaults(seed: number, count: number, targets: FaultTargets): 
       remaining -= 1;
       continue;
     }
-    if (handicaps.length > 0 && (steps.length + 1) % DEGRADATION_EVERY === 0) {
-      const degradation = handicaps[
-        Math.floor(steps.length / DEGRADATION_EVERY) % handicaps.length
+    if (degradations.length > 0 && (steps.length + 1) % DEGRADATION_EVERY === 0) {
+      const degradation = degradations[
+        Math.floor(steps.length / DEGRADATION_EVERY) % degradations.length
       ] as FaultChoice;
       steps.push({ faults: [{ ...degradation, ms: 0 }], calmMs: 0, isSustained: true });
       remaining -= 1;

@@ -46,7 +46,7 @@ export type ObservedSystem = {
   /** Registers a master and connects it to the bridge through a breakable link. */
   addMaster(id: string): Promise<BridgeClient>;
   /** A NATS connection with full permissions that bypasses the links. */
-  witness: NatsConnection;
+  observer: NatsConnection;
   /** Every folder that any component writes to. */
   folders: readonly string[];
 };
@@ -64,8 +64,8 @@ export type SystemUnderTest = ObservedSystem & {
   /** Has one entry for each of `targets.obstacles`. */
   obstacles: ReadonlyMap<string, Obstacle>;
   /** Has one entry for each of `targets.handicaps`. */
-  handicaps: readonly Degradation[];
-  bystanders: readonly BackgroundClient[];
+  degradations: readonly Degradation[];
+  backgroundClients: readonly BackgroundClient[];
   /** Every pillar-api, bypassing the links. */
   healthApis: readonly HealthApi[];
 };
@@ -148,10 +148,10 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
     links,
     targets: { ...targets, obstacles: [...obstacles.keys()] },
     obstacles,
-    handicaps: [],
-    bystanders: [guarded, receiver, await createPublisher(directApi)],
+    degradations: [],
+    backgroundClients: [guarded, receiver, await createPublisher(directApi)],
     healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_TIMEOUT_MS })],
-    witness: observer,
+    observer,
     addMaster,
     directApi,
     leaders: new Map(),

@@ -133,7 +133,7 @@ for (const [name, send] of Object.entries(ENTRY_POINTS)) {
     });
     const leafSpans = ['nats header', 'nats event', 'polled', 'deliver \\S+ > app: webhook', 'hook 10-tell'];
     for (const leafSpan of [...leafSpans, 'publish \\S+', 'enqueue \\S+']) {
-      const span = await collector.untilPath(traceId, new RegExp(`^app: send > .*${leafSpan}$`, 'u'));
+      const span = await collector.waitForSpan(traceId, new RegExp(`^app: send > .*${leafSpan}$`, 'u'));
       assert.equal(span.traceState, TRACE_STATE, leafSpan);
     }
   });
@@ -181,7 +181,7 @@ test("a retried hook stays in its event's trace", async () => {
   await writeFile(path.join(folder, '20-fail'), failsOnce, { mode: 0o755 });
   await writeFile(path.join(folder, '30-after'), '#!/bin/sh\n', { mode: 0o755 });
   const traceId = await sendTraced((carrier) => publishOverHttp({ id: 'retried', type: 'order' }, carrier));
-  const span = await collector.untilPath(traceId, /^app: send > .*hook 30-after$/u);
+  const span = await collector.waitForSpan(traceId, /^app: send > .*hook 30-after$/u);
   assert.equal(span.traceState, TRACE_STATE);
 });
 

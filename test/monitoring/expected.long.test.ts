@@ -35,7 +35,7 @@ const start = (name: 'tls-rotator' | 'pillar-merger', env: Record<string, string
     name,
     portVariable: 'OPS_PORT',
     logFile: path.join(dir, `${name}.log`),
-    env: { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf(name), ...env },
+    env: { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.getNkeySeed(name), ...env },
   });
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
@@ -43,7 +43,7 @@ const waitUntilPasses = (description: string, assertion: () => Promise<unknown>)
 
 async function colonnade(...args: string[]) {
   const nkeyFile = path.join(dir, 'operator.nk');
-  await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });
+  await writeFile(nkeyFile, bus.getNkeySeed('operator'), { mode: 0o600 });
   const env = {
     HOME: dir,
     COLONNADE_URL: health.api.url,
@@ -63,7 +63,7 @@ const waitForMembersDown = (report: () => Promise<HealthReport>, total: number, 
   });
 
 test('a tls-rotator that is not ready, has a fast clock, and stays missing until it returns or is forgotten', async () => {
-  assert.doesNotMatch(await health.lines(), /tls-rotator/u);
+  assert.doesNotMatch(await health.fetchProblemText(), /tls-rotator/u);
   // An API server that hangs up keeps tls-rotator from becoming ready.
   await using kube = createServer((socket) => socket.destroy());
   await once(kube.listen(0, '127.0.0.1'), 'listening');
@@ -83,8 +83,8 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
     HOST_NAME: 'b',
     NODE_OPTIONS: `--require=${path.join(dir, 'fast.cjs')}`,
   });
-  await health.untilNamed('clock', /The clock of b is 3\d\d s ahead of the other hosts/u);
-  await health.untilNamed('ready', /tls-rotator on b is running but not ready.*watches: /u);
+  await health.waitForFinding('clock', /The clock of b is 3\d\d s ahead of the other hosts/u);
+  await health.waitForFinding('ready', /tls-rotator on b is running but not ready.*watches: /u);
   await waitUntilPasses('a refusal', () =>
     assert.rejects(colonnade('health', '--forget', 'tls-rotator'), { stderr: /still running/u }),
   );
@@ -93,18 +93,20 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
   await rotator.kill('SIGKILL');
   await health.api.kill('SIGKILL');
   await health.api.restart();
-  await health.untilNamed('service', missing);
+  await health.waitForFinding('service', missing);
   await waitUntilPasses('status to say so', () =>
     assert.rejects(colonnade('status'), { code: 8, stderr: missing }),
   );
   await rotator.restart();
-  await waitUntilPasses('its return', async () => assert.doesNotMatch(await health.lines(), missing));
+  await waitUntilPasses('its return', async () =>
+    assert.doesNotMatch(await health.fetchProblemText(), missing),
+  );
   await rotator.kill('SIGKILL');
-  await health.untilNamed('service', missing);
+  await health.waitForFinding('service', missing);
 
   const { stdout } = await colonnade('health', '--forget', 'tls-rotator');
   assert.doesNotMatch(stdout, /tls-rotator does not answer/u);
-  const { streams } = await jetstreamManager(await bus.witness());
+  const { streams } = await jetstreamManager(await bus.connectObserver());
   const { state } = await streams.info(AUDIT_STREAM);
   const records = await Promise.all(
     Array.from({ length: state.last_seq }, (_, index) =>
@@ -122,12 +124,12 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
 });
 
 test('a service with fewer processes than deploy recorded', async () => {
-  const provisioner = await bus.as('provisioner');
+  const provisioner = await bus.connectAs('provisioner');
   await provisioner.writeDeployNotes({ minimums: { 'pillar-api': 2 } });
-  await health.untilNamed('instances', /pillar-api has 1 of its 2 processes/u);
+  await health.waitForFinding('instances', /pillar-api has 1 of its 2 processes/u);
   await provisioner.writeDeployNotes({ minimums: { 'pillar-api': 1 } });
   await waitUntilPasses('no problem', async () =>
-    assert.doesNotMatch(await health.lines(), /of its \d processes/u),
+    assert.doesNotMatch(await health.fetchProblemText(), /of its \d processes/u),
   );
 });
 
@@ -143,12 +145,12 @@ test('a Redis replica and a Sentinel that have died, even if the Sentinels may n
     REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
     REDIS_SENTINEL_PASSWORD: redis.password,
   });
-  await waitForMembersDown(health.report, 6, []);
+  await waitForMembersDown(health.fetchReport, 6, []);
   const [replica, sentinel] = [redis.servers[2], redis.sentinels[2]];
   assert.ok(replica && sentinel);
   await Promise.all([replica.kill('SIGKILL'), sentinel.kill('SIGKILL')]);
   const lostSentinel = `The Sentinel member 127.0.0.1:${sentinel.port} does not answer`;
-  await waitForMembersDown(health.report, 6, [
+  await waitForMembersDown(health.fetchReport, 6, [
     `The Redis member 127.0.0.1:${replica.port} does not answer`,
     lostSentinel,
   ]);
@@ -160,22 +162,22 @@ test('a Redis replica and a Sentinel that have died, even if the Sentinels may n
     await admin.connect();
     await admin.call('ACL', 'SETUSER', 'default', '-sentinel|replicas').finally(() => admin.disconnect());
   }
-  await health.untilNamed('member', /The Redis member replica 2 is not in sync.*\+sentinel\|replicas/u);
+  await health.waitForFinding('member', /The Redis member replica 2 is not in sync.*\+sentinel\|replicas/u);
   await replica.restart();
-  await waitForMembersDown(health.report, 6, [lostSentinel]);
+  await waitForMembersDown(health.fetchReport, 6, [lostSentinel]);
 });
 
 test('a MongoDB secondary that has died, until it is back', { skip: await skipWithoutMongod() }, async () => {
   await using mongo = await startReplicaSet();
   await using mongoHealth = await startHealthApi(bus, { STORE_URL: mongo.url.replace('/?', '/colonnade?') });
-  await waitForMembersDown(mongoHealth.report, 3, []);
+  await waitForMembersDown(mongoHealth.fetchReport, 3, []);
   const primary = await mongo.primary();
   const secondary = mongo.members.find((member) => member !== primary);
   assert.ok(secondary);
   await secondary.kill('SIGKILL');
-  await waitForMembersDown(mongoHealth.report, 3, [
+  await waitForMembersDown(mongoHealth.fetchReport, 3, [
     `The MongoDB member ${new URL(secondary.url).host} does not answer`,
   ]);
   await secondary.restart();
-  await waitForMembersDown(mongoHealth.report, 3, []);
+  await waitForMembersDown(mongoHealth.fetchReport, 3, []);
 });

@@ -58,11 +58,11 @@ const { stack } = world;
 const { adminToken } = stack.secrets;
 const { admin, register } = createExchangeTestClient(stack);
 await register('shop', { subscription: { events: ['pillar.*'], webhook: shopUrl } });
-const { lines, warnings, untilNamed } = createHealthClient(stack.api.url, adminToken);
+const { fetchProblemText, fetchWarningText, waitForFinding } = createHealthClient(stack.api.url, adminToken);
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), { limitMs: 180_000, everyMs: 1000 });
 const waitUntilCleared = (line: RegExp) =>
-  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await fetchProblemText(), line));
 
 /** Runs a command that has no API token, and returns its result whatever the exit code. */
 function runCli(...args: string[]): Promise<{ code?: number; stdout: string; stderr: string }> {
@@ -106,22 +106,22 @@ describe('flows', { concurrency: true }, () => {
     const withError = new RegExp(`${problem.source}.*127\\.0\\.0\\.1:\\d+ failed: ECONNREFUSED`, 'u');
     await receiver.stop();
     const written = await admin('POST /pillars', { tgt_type: 'root', name: 'motd', value: 'hello' });
-    await untilNamed('failing', withError);
-    assert.doesNotMatch(await lines(), /hunter2/u);
+    await waitForFinding('failing', withError);
+    assert.doesNotMatch(await fetchProblemText(), /hunter2/u);
     await waitUntilPasses('status to report it and fail', async () => {
       const { code, stderr } = await runCli('status');
       assert.match(stderr, withError);
       assert.equal(code, 8);
     });
     await t.test('Prometheus alerts', { skip: withoutPromtool }, async () => {
-      await waitUntilPasses('the alert', () => lines().then(() => assertWebhookAlerts(1)));
+      await waitUntilPasses('the alert', () => fetchProblemText().then(() => assertWebhookAlerts(1)));
     });
     await using browser = browserSkipReason ? undefined : await launchBrowser();
     const tab = browser && (await openTab(browser, stack.api.url));
     await t.test('the console shows it', { skip: browserSkipReason }, async () => {
       await tab?.signIn(adminToken, 'health');
-      await tab?.sees(problem);
-      await tab?.sees(/ECONNREFUSED/u);
+      await tab?.waitForText(problem);
+      await tab?.waitForText(/ECONNREFUSED/u);
     });
 
     await receiver.start();
@@ -131,7 +131,7 @@ describe('flows', { concurrency: true }, () => {
     await waitUntilCleared(/webhook/u);
     await waitUntilPasses('status to clear', async () => assert.doesNotMatch(await readStatus(), problem));
     await t.test('the alert ends', { skip: withoutPromtool }, async () => {
-      await waitUntilPasses('no alert', () => lines().then(() => assertWebhookAlerts(0)));
+      await waitUntilPasses('no alert', () => fetchProblemText().then(() => assertWebhookAlerts(0)));
     });
     await t.test('the console clears', { skip: browserSkipReason }, async () => {
       await tab?.page.getByText(problem).first().waitFor({ state: 'detached' });
@@ -144,23 +144,23 @@ describe('flows', { concurrency: true }, () => {
       world.bridge(await world.addMaster('strict')),
     ];
     await waitUntilPasses('a merge', async () =>
-      assert.ok((await bridge.ask({ minionId: 'web-1', pillarenv: 'base' })).ok),
+      assert.ok((await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' })).ok),
     );
     const secret = { tgt_type: 'root', name: 'db', is_secret: true, value: 'hunter2' };
     await admin('POST /pillars', secret);
     await stack.kms.kill('SIGKILL');
     await waitUntilPasses('both problems', async () => {
       const [, refused] = await Promise.all([
-        bridge.ask({ minionId: 'web-1', pillarenv: 'base' }),
-        strictBridge.ask({ minionId: 'not/a minion', pillarenv: 'base' }),
+        bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' }),
+        strictBridge.requestPillar({ minionId: 'not/a minion', pillarenv: 'base' }),
         admin('POST /pillars', { ...secret, name: 'other' }),
       ]);
       assert.equal(refused.ok || refused.error.code, 'bad_request');
-      const healthText = await lines();
+      const healthText = await fetchProblemText();
       assert.match(healthText, /Merges for the master salt keep failing.*crypto-kms/u);
       assert.match(healthText, /HTTP requests keep failing.*POST \/pillars: .*crypto-kms/u);
     });
-    assert.doesNotMatch(await lines(), /master strict keep failing|hunter2/u);
+    assert.doesNotMatch(await fetchProblemText(), /master strict keep failing|hunter2/u);
     await repaired.promise;
     await stack.kms.restart();
     await waitUntilCleared(/(master salt|HTTP requests) keep failing/u);
@@ -171,11 +171,11 @@ describe('flows', { concurrency: true }, () => {
     const kubeconfig = await readFile(auditWebhookFile);
     await writePolicy('Requestt');
     await writeFile(auditWebhookFile, 'clusters: [');
-    await untilNamed(
+    await waitForFinding(
       'failing',
       /reload \S*policy\.yaml keep failing.*rules\[0\]\.level.*pillar-api, pillar-merger/u,
     );
-    await untilNamed('failing', /reload \S*kubeconfig keep failing.*Reported by audit-sink/u);
+    await waitForFinding('failing', /reload \S*kubeconfig keep failing.*Reported by audit-sink/u);
     await writePolicy('Metadata');
     await writeFile(auditWebhookFile, kubeconfig);
     await waitUntilCleared(/reload/u);
@@ -201,14 +201,16 @@ describe('flows', { concurrency: true }, () => {
     const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${releaseFile} ]; do sleep 1; done\n`;
     await writeFile(hook, script, { mode: 0o755 });
     await admin('POST /pillars', { tgt_type: 'root', name: 'hooked', value: 1 });
-    await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u, 'warnings');
+    await waitForFinding('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u, 'warnings');
     // This event answers the reader's last open pull.
     await admin('POST /pillars', { tgt_type: 'root', name: 'behind', value: 1 });
     await waitUntilPasses('an active reader', async () =>
       assert.doesNotMatch(await readStatus(), /EVENTS\S* has no active reader/u),
     );
     await writeFile(releaseFile, '');
-    await waitUntilPasses('no warning', async () => assert.doesNotMatch(await warnings(), /10-hangs/u));
+    await waitUntilPasses('no warning', async () =>
+      assert.doesNotMatch(await fetchWarningText(), /10-hangs/u),
+    );
     await waitUntilCleared(/10-hangs/u);
   });
 });
@@ -220,8 +222,8 @@ test('a removed audit log is reported with the command that shows the gap, and n
   );
   // A rename removes all the files at once.
   await rename(path.dirname(stack.auditLog), `${path.dirname(stack.auditLog)}.gone`);
-  await untilNamed('dropping', /audit records? dropped.*"colonnade audit find --verb gap"/u);
-  assert.doesNotMatch(await lines(), /audit dead/u);
+  await waitForFinding('dropping', /audit records? dropped.*"colonnade audit find --verb gap"/u);
+  assert.doesNotMatch(await fetchProblemText(), /audit dead/u);
   const { code, stdout } = await verify();
   assert.equal(code, 8, stdout);
   assert.match(stdout, /first fault +(beginning|anchor)_missing/u);

@@ -30,7 +30,7 @@ const world = resources.use(
 );
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
-const { report, lines, warnings } = createHealthClient(admin.url, admin.token);
+const { fetchReport, fetchProblemText, fetchWarningText } = createHealthClient(admin.url, admin.token);
 await world.addMaster('lab');
 await createEstateWriter(world.api).collection('web');
 await createEstateWriter(world.api).minion('lab', 'web-1', ['web']);
@@ -55,9 +55,9 @@ async function createTask(overrides = {}): Promise<unknown> {
 }
 
 async function advanceTime(ms: number): Promise<void> {
-  await host.passTime(ms);
+  await host.advanceTime(ms);
   await waitUntilPasses('the new date', async () => {
-    assert.ok(host.nowMs() - Date.parse((await report()).at) < HOUR_MS);
+    assert.ok(host.nowMs() - Date.parse((await fetchReport()).at) < HOUR_MS);
     await sendOk(admin, 'GET /keys');
   });
 }
@@ -78,20 +78,20 @@ test('a service that runs out of enrollments is a warning, which names one to de
   await sendOk({ ...admin, token: first.token }, 'POST /identity/enrol');
   for (let count = 1; count < 13; count++) await enroll();
   const warning = new RegExp(`shop has 13 of its 16 enrollments.*service unenrol shop ${first.id}`, 'u');
-  await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
+  await waitUntilPasses('the warning', async () => assert.match(await fetchWarningText(), warning));
   await sendOk(admin, `DELETE /services/shop/enrolments/${first.id}`);
-  assert.doesNotMatch(await warnings(), /enrollments/u);
+  assert.doesNotMatch(await fetchWarningText(), /enrollments/u);
 });
 
 test('an audit log that will not reach its configured age is a warning', async () => {
   for (let days = 1; days <= 10; days++)
     await writeFile(
-      getLogFileNames(stack.auditLog).rotatedAt(getNextRotationStamp([], host.nowMs() - days * DAY_MS)),
+      getLogFileNames(stack.auditLog).getRotatedPath(getNextRotationStamp([], host.nowMs() - days * DAY_MS)),
       '',
     );
   const warning = /about 11\d days instead of 366.*AUDIT_LOG_MAXBACKUP to \d{3}/u;
-  await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
-  assert.doesNotMatch(await lines(), /AUDIT_LOG_MAXBACKUP/u);
+  await waitUntilPasses('the warning', async () => assert.match(await fetchWarningText(), warning));
+  assert.doesNotMatch(await fetchProblemText(), /AUDIT_LOG_MAXBACKUP/u);
 });
 
 test('retention waits until a new date has held for a day', async () => {

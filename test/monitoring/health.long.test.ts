@@ -95,14 +95,14 @@ const provisioner = resources.use(await connectBus({ ...login, user: 'provisione
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
 const {
-  lines,
-  untilNamed,
-  warnings: readWarnings,
+  fetchProblemText,
+  waitForFinding,
+  fetchWarningText: readWarnings,
 } = createHealthClient(stack.api.url, stack.secrets.adminToken);
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitUntilCleared = (line: RegExp) =>
-  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await fetchProblemText(), line));
 
 /** Shrinks a stream so that `share` of it is used, until the result is disposed of. */
 async function shrinkStream(name: string, share: number) {
@@ -137,7 +137,7 @@ const publish = async (count: number, data: string) => {
 test('a new installation has no problems, even with a new inbox or a full stream of handled events', async () => {
   await register('new', { subscription: { events: ['pillar.*'] } });
   await publish(100, 'small');
-  await waitUntilPasses('no problem', async () => assert.equal(await lines(), ''));
+  await waitUntilPasses('no problem', async () => assert.equal(await fetchProblemText(), ''));
   await using _full = await shrinkStream('EVENTS_EXTERNAL', 1);
   const { max_bytes } = (await streams.info('EVENTS_EXTERNAL')).config;
   await waitUntilPasses('a report of the small stream', async () => {
@@ -150,7 +150,7 @@ test('a new installation has no problems, even with a new inbox or a full stream
 test('an inbox that fills up, and the events that then wait in their stream, even without the exchange', async () => {
   await register('away', { subscription: { events: ['shop:*'] } });
   await publish(8, 'small');
-  await untilNamed('inbox', /The inbox of away is 80 % full/u);
+  await waitForFinding('inbox', /The inbox of away is 80 % full/u);
   await publish(2, 'small');
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
   {
@@ -160,10 +160,10 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
     });
   }
   await using _full = await shrinkStream('EVENTS_EXTERNAL', 0.9);
-  await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events waiting for the inbox of away/u);
+  await waitForFinding('stream', /EVENTS_EXTERNAL is [78]\d % full of events waiting for the inbox of away/u);
   await stack.exchange?.kill('SIGKILL');
-  await untilNamed('service', /The exchange is unreachable/u);
-  await untilNamed('stream', /EVENTS_EXTERNAL is \d+ % full of events waiting for the exchange/u);
+  await waitForFinding('service', /The exchange is unreachable/u);
+  await waitForFinding('stream', /EVENTS_EXTERNAL is \d+ % full of events waiting for the exchange/u);
   await stack.exchange?.restart();
   await waitUntilCleared(/exchange/u);
   await admin('DELETE /services/away/subscription', undefined, ANY_VERSION);
@@ -174,21 +174,25 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await mkdir(path.dirname(hook), { recursive: true });
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await publish(1, 'small');
-  await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
-  await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
+  await waitForFinding('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
+  await waitForFinding('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
   await chmod(hook, 0o644);
-  await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u, 'warnings');
+  await waitForFinding(
+    'skipped_hook',
+    /The hook external-event\/10-fails is skipped.*chmod \+x/u,
+    'warnings',
+  );
   await waitUntilCleared(/is skipped/u);
   const veto = path.join(stack.hooksDir, 'node-pre-deletion', '10-vetoes');
   await mkdir(path.dirname(veto), { recursive: true });
   await rename(hook, veto);
-  await untilNamed('skipped_hook', /The hook node-pre-deletion\/10-vetoes is skipped/u);
+  await waitForFinding('skipped_hook', /The hook node-pre-deletion\/10-vetoes is skipped/u);
   await rm(veto);
   await waitUntilCleared(/is skipped/u);
   const folder = path.join(stack.hooksDir, 'tls-rotated');
   await rm(folder, { recursive: true, force: true });
   await writeFile(folder, '');
-  await untilNamed('hook', /cannot read the hooks of tls-rotated/u);
+  await waitForFinding('hook', /cannot read the hooks of tls-rotated/u);
   await rm(folder);
 });
 
@@ -206,26 +210,26 @@ test('certificates, tokens and a backup that are about to expire, and a master t
   const { redisUser: username, redisPassword: password } = credentials;
   const { host, port } = stack.redis;
   await using bridge = connectBridge({ host, port, username, password, master: 'salt', token });
-  await waitUntilPasses('a merge', () => bridge.ask({ minionId: 'web-1', pillarenv: 'base' }));
+  await waitUntilPasses('a merge', () => bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' }));
   await provisioner.writeDeployNotes({
     certificates: [{ name: 'routes-ca', is_ca: true, ends_at_ms: Date.now() }],
   });
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await provisioner.provisionStreams({});
-  await untilNamed('own_certificate', /The certificate of ingest expires within 3 days/u);
-  await untilNamed('own_certificate', /The certificate of routes-ca has expired\. It is a CA/u);
-  await untilNamed('token', /The token \w+ expires within 14 days/u);
-  await untilNamed('master_token', /of the master salt expires within a day/u);
-  await untilNamed('backup', /The last backup is 9 days old/u);
+  await waitForFinding('own_certificate', /The certificate of ingest expires within 3 days/u);
+  await waitForFinding('own_certificate', /The certificate of routes-ca has expired\. It is a CA/u);
+  await waitForFinding('token', /The token \w+ expires within 14 days/u);
+  await waitForFinding('master_token', /of the master salt expires within a day/u);
+  await waitForFinding('backup', /The last backup is 9 days old/u);
   await provisioner.writeDeployNotes({ backupAt: inDays(0), certificates: [] });
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await writeFile(ingest.certFile, ingest.cert);
   await waitUntilCleared(/backup|certificate/u);
 
-  await untilNamed('silent_master', /The master salt has not received a pillar since 20/u);
+  await waitForFinding('silent_master', /The master salt has not received a pillar since 20/u);
   await waitUntilPasses('the master to count as asking', async () => {
-    await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
-    assert.doesNotMatch(await lines(), /has not received a pillar/u);
+    await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' });
+    assert.doesNotMatch(await fetchProblemText(), /has not received a pillar/u);
   });
 });
 
@@ -243,24 +247,24 @@ test('a reference into a whole secret that only a merge can detect as broken, un
   await create({ name: 'db', is_secret: true, value: { password: 'hunter2' } });
   const { pid } = await create({ name: 'app', outline: { login: { '!secret-ref': 'db:pasword' } } });
   await waitUntilPasses('a failed merge', async () => {
-    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' });
     assert.match(reply.ok ? '' : reply.error.message, /^app:login: /u);
   });
-  await untilNamed(
+  await waitForFinding(
     'merges',
     /Merges fail for 1 minion\. refs\/web-1 \(pillarenv base\): app:login: .*db:pasword/u,
   );
-  assert.doesNotMatch(await lines(), /hunter2|References are broken/u);
+  assert.doesNotMatch(await fetchProblemText(), /hunter2|References are broken/u);
   await admin(
     `PUT /pillars/${pid}/outline`,
     { outline: { login: { '!secret-ref': 'db:password' } } },
     ANY_VERSION,
   );
   await waitUntilCleared(/Merges fail/u);
-  await untilNamed('failed_minions', /The last request of 1 minion failed\. refs\/web-1/u);
+  await waitForFinding('failed_minions', /The last request of 1 minion failed\. refs\/web-1/u);
   await waitUntilPasses('the failure to clear', async () => {
-    await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
-    assert.doesNotMatch(await lines(), /refs\/web-1/u);
+    await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' });
+    assert.doesNotMatch(await fetchProblemText(), /refs\/web-1/u);
   });
 });
 
@@ -276,13 +280,13 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   const requestWithKey = async (key: string) => {
     const bridgeKey = derivePublicBridgeKey(key, 'the key');
     await using bridge = connectBridge({ host, port, username, password, master: 'late', token, bridgeKey });
-    await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' });
   };
   // The operator has already removed the old key from this folder, which also has two masters that never ask.
   const newKey = (await readFile(bridgeKeyFile, 'utf8')).trim();
   const file = path.join(scratchDir, 'colonnade.yaml');
   await writeFile(file, 'kubernetes: colonnade\nimage: colonnade\nurl: https://colonnade.example\n');
-  const options = { version: '', signal: new AbortController().signal, say() {}, createSecrets: true };
+  const options = { version: '', signal: new AbortController().signal, print() {}, createSecrets: true };
   const site = { ...openInstallation(file, options), url: stack.api.url, apiToken: stack.secrets.adminToken };
   site.secrets.put('bridge-key', newKey);
   for (const id of ['late', 'idle']) site.secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
@@ -302,7 +306,7 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
     });
 
   await waitUntilPasses('a merge', () => requestWithKey(oldKey));
-  await untilNamed('bridge_key', /The master late uses an old bridge key/u);
+  await waitForFinding('bridge_key', /The master late uses an old bridge key/u);
   await waitForDoctorFinding(/^passes: The master late uses an old bridge key/u);
   await waitForApplyWarning(['idle', 'late']);
 
@@ -310,15 +314,15 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   await stack.mergers[0]?.kill('SIGKILL');
   await stack.mergers[0]?.restart();
   await waitUntilPasses('a refusal', () => assert.rejects(requestWithKey(oldKey), /not sealed/u));
-  await untilNamed('bridge_key', /The master late uses an unknown bridge key.*COLONNADE_NOT_SEALED/u);
+  await waitForFinding('bridge_key', /The master late uses an unknown bridge key.*COLONNADE_NOT_SEALED/u);
   await waitForDoctorFinding(/^fails: The master late uses an unknown bridge key/u);
 
   // A master that goes back to plain requests no longer needs a key.
   await using plain = connectBridge({ host, port, username, password, master: 'late', token });
-  await waitUntilPasses('a merge', () => plain.ask({ minionId: 'web-1', pillarenv: 'base' }));
+  await waitUntilPasses('a merge', () => plain.requestPillar({ minionId: 'web-1', pillarenv: 'base' }));
   await waitUntilCleared(/bridge key/u);
   await waitUntilPasses('a refusal', () => assert.rejects(requestWithKey(oldKey), /not sealed/u));
-  await untilNamed('bridge_key', /The master late uses an unknown bridge key/u);
+  await waitForFinding('bridge_key', /The master late uses an unknown bridge key/u);
 
   await waitUntilPasses('a merge', () => requestWithKey(newKey));
   await waitForApplyWarning(['idle']);
@@ -331,7 +335,7 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
 
 test('a Redis that has stopped, until it is back', async () => {
   await stack.redis.kill('SIGKILL');
-  await untilNamed(
+  await waitForFinding(
     'service',
     /pillar-merger on second cannot use Redis\. Salt gets no pillars.*not connected/u,
   );
@@ -349,7 +353,7 @@ test('one of two mergers that has died', async () => {
     assert.equal(processes.filter(({ service }: typeof merger) => service === merger.service).length, 2);
   });
   await second.kill('SIGKILL');
-  await untilNamed('host', /A process is missing on second: pillar-merger\. Nothing has stopped/u);
+  await waitForFinding('host', /A process is missing on second: pillar-merger\. Nothing has stopped/u);
 });
 
 test('a lost host and the services it ran, and a second hook-runner that leads', async () => {
@@ -360,7 +364,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   await provisioner.provisionStreams({});
   const lost = [stack.hooks, stack.sink];
   await Promise.all(lost.map((service) => service.kill('SIGKILL')));
-  await untilNamed(
+  await waitForFinding(
     'host',
     /The host first does not answer\. It ran audit-sink, hook-runner\..*audit searches fail.*refreshes.*deletions.*serve: generation.*minions aren't refreshed/u,
   );
@@ -373,7 +377,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
     { name: 'hook-runner', version: VERSION, description: 'leads too' },
     [],
   );
-  await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);
+  await waitForFinding('leaders', /2 hook-runners lead at once, on first and second/u);
 });
 
 test('a service reads the certificate that its NATS server presents', async () => {
@@ -404,7 +408,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   };
   await fill(24 * MIB);
   for (const service of ['pillar-api', 'audit-sink', 'crypto-kms', 'hook-runner'])
-    await untilNamed('disk', new RegExp(`The disk of ${service} on \\S+ has 2\\d MiB free`, 'u'));
+    await waitForFinding('disk', new RegExp(`The disk of ${service} on \\S+ has 2\\d MiB free`, 'u'));
   await fill(32 * 1024);
   const large = jetstream(await connectAs('pillar-api')).publish(
     auditSubject('pillar-api'),
@@ -414,7 +418,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   await rm(filler);
   const write = () => admin('POST /pillars', { tgt_type: 'root', name: `n${Date.now()}`, value: 1 });
   assert.equal((await write()).status, 503);
-  await untilNamed('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
+  await waitForFinding('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await waitForStatusProblem(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
   await waitUntilPasses('the test to reconnect', () =>
@@ -427,7 +431,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
 test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {
   await provisioner.provisionStreams({ auditCopy: true, kmsState: true, maxAuditBytes: 64 * MIB });
   await admin('POST /pillars', { tgt_type: 'root', name: 'large', value: 'x'.repeat(1000) });
-  await untilNamed(
+  await waitForFinding(
     'reader',
     /No audit-sink is writing the copy of the audit log\. Start the audit-sink with AUDIT_LOG_COPY/u,
   );
@@ -452,13 +456,13 @@ test('the reader of the second audit log, and every stream that refuses messages
   await shrinkStream('EVENTS', 1);
   await admin('POST /pillars', { tgt_type: 'root', name: 'waits', value: 1 });
   for (const name of [...filled, 'EVENTS'])
-    await untilNamed('stream', new RegExp(`The stream ${name} is \\d+ % full`, 'u'));
-  await untilNamed('outbox', /An event has waited \d+ s for NATS/u);
+    await waitForFinding('stream', new RegExp(`The stream ${name} is \\d+ % full`, 'u'));
+  await waitForFinding('outbox', /An event has waited \d+ s for NATS/u);
 });
 
 test('a stream that NATS has lost', async () => {
   await stack.nats.kill('SIGKILL');
   await rm(path.join(dir, 'nats/jetstream/jetstream/COLONNADE/streams/EVENTS_DEAD'), { recursive: true });
   await stack.nats.restart();
-  await untilNamed('provisioned', /NATS lacks EVENTS_DEAD/u);
+  await waitForFinding('provisioned', /NATS lacks EVENTS_DEAD/u);
 });

@@ -30,7 +30,7 @@ const env = {
 const colonnade = (...args: string[]) =>
   runInPipe([process.execPath, getCliPath(), ...args], { env, cwd: stack.dir });
 
-const fetchHealthProblems = async () => (await health.report()).problems;
+const fetchHealthProblems = async () => (await health.fetchReport()).problems;
 const fetchStatusProblems = async (): Promise<HealthProblem[]> =>
   JSON.parse((await colonnade('status', '--json')).stdout).problems;
 
@@ -76,7 +76,7 @@ test('a renamed audit log is reported until it is moved to where health says', a
   const { code, stderr } = await colonnade('audit', 'list');
   assert.match(stderr, /warning: 1 file of the audit log was moved or deleted/u);
   assert.equal(code, 0);
-  const findLogPath = async () => /\/\S+audit-\S+\.log/u.exec(await health.warnings())?.[0];
+  const findLogPath = async () => /\/\S+audit-\S+\.log/u.exec(await health.fetchWarningText())?.[0];
   await rename(`${stack.auditLog}.1`, await waitFor('the warning', findLogPath, LONG_WAIT));
   await waitFor('the warning to end', async () => (await findLogPath()) === undefined, LONG_WAIT);
   assert.ok(await isAuditListed());
@@ -90,7 +90,7 @@ test('deleted keys and credentials are written back, and secrets survive the res
   for (const file of [secrets.rootKeyFile, version, secrets.redisMergerPasswordFile, ...logins])
     await rm(file);
   const assertReadable = await storeSecret('meanwhile');
-  await health.untilNamed('restart', /root-key is missing/u);
+  await health.waitForFinding('restart', /root-key is missing/u);
   await followAndRestart(await waitForAdvice(services.length, /v000001\.json is missing/u));
   await assertReadable();
 });

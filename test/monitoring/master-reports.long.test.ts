@@ -64,7 +64,7 @@ const list = async (query: string) =>
 const waitUntilListed = (query: string, ids: string[]) =>
   waitUntilPasses(query, async () => assert.deepEqual(await list(query), ids));
 const waitForWarning = (line: RegExp) =>
-  waitUntilPasses(String(line), async () => assert.match(await health.warnings(), line));
+  waitUntilPasses(String(line), async () => assert.match(await health.fetchWarningText(), line));
 
 async function refreshAll(): Promise<void> {
   await waitFor('the generations to end', () => areGenerationsIdle(world.api), LONG_WAIT);
@@ -77,7 +77,7 @@ async function advanceMinutes(minutes: number): Promise<void> {
   const dueMs = Date.now() + aheadMs;
   await clock.setClockAhead(aheadMs);
   await waitUntilPasses('the new date', async () =>
-    assert.ok(Date.parse((await health.report()).at) >= dueMs),
+    assert.ok(Date.parse((await health.fetchReport()).at) >= dueMs),
   );
 }
 
@@ -137,7 +137,7 @@ test('only a request with an accepted key brings it back, and a new key warns un
     { value: 'second' },
     { 'if-match': minionSecret.etag },
   );
-  assert.doesNotMatch(await health.warnings(), /Salt key/u);
+  assert.doesNotMatch(await health.fetchWarningText(), /Salt key/u);
   await waitUntilListed('state=behind', ['old']);
 });
 
@@ -177,12 +177,12 @@ test('each broken credential is named, until the host reports again', async () =
   ] as const)
     await waitUntilPasses(String(line), async () => {
       await run('a', step);
-      assert.match(await health.lines(), line);
+      assert.match(await health.fetchProblemText(), line);
     });
-  await health.untilNamed('master_fault', /lab\/web: the master's host a@.* inventory_token_file/u);
+  await health.waitForFinding('master_fault', /lab\/web: the master's host a@.* inventory_token_file/u);
   await clearMarks('a');
   await runUntilSuccess('a');
-  assert.doesNotMatch(await health.lines(), /cannot get pillars/u);
+  assert.doesNotMatch(await health.fetchProblemText(), /cannot get pillars/u);
 });
 
 test("a minion fails when its master's clock is wrong, and an old mark doesn't undo a later success", async () => {
@@ -208,11 +208,11 @@ test('a lost refresh is handed back after ten minutes, and is a warning after an
   await waitUntilPasses('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));
   await advanceMinutes(11);
   await waitUntilPasses('the repair', async () => assert.deepEqual((await run('a')).behind, ['db', 'web']));
-  assert.doesNotMatch(await health.warnings(), /followed/u);
+  assert.doesNotMatch(await health.fetchWarningText(), /followed/u);
   await advanceMinutes(50);
   await waitForWarning(/No minion of the master lab has followed the refresh/u);
   await refreshAll();
-  assert.doesNotMatch(await health.warnings(), /followed/u);
+  assert.doesNotMatch(await health.fetchWarningText(), /followed/u);
   assert.deepEqual(await list('master=lab&unseen_s=3000'), ['ssh-host']);
 });
 
@@ -220,15 +220,15 @@ test('a master that stops reporting is a problem, and its minions are no longer 
   assert.equal((await run('a', { options: { password: 'wrong' } })).behind, undefined);
   await waitUntilPasses('the silence', async () => {
     await advanceMinutes(2);
-    assert.match(await health.lines(), /lab has stopped reporting.*no longer count as current/u);
+    assert.match(await health.fetchProblemText(), /lab has stopped reporting.*no longer count as current/u);
   });
-  assert.doesNotMatch(await health.lines(), /master other/u);
-  assert.deepEqual([await list('state=current'), (await health.report()).minions?.current], [[], 0]);
+  assert.doesNotMatch(await health.fetchProblemText(), /master other/u);
+  assert.deepEqual([await list('state=current'), (await health.fetchReport()).minions?.current], [[], 0]);
   assert.ok((await fetchMinion('web')).master_silent_since);
 
   await runUntilSuccess('b');
   await waitUntilListed('state=current', MINIONS);
   await waitForWarning(/lab has sent no report from a@/u);
   await runUntilSuccess('a');
-  assert.doesNotMatch((await health.lines()) + (await health.warnings()), /master lab/u);
+  assert.doesNotMatch((await health.fetchProblemText()) + (await health.fetchWarningText()), /master lab/u);
 });

@@ -33,17 +33,17 @@ const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = createEstateWriter(world.api);
 const bridge = world.bridge(await world.addMaster('lab'));
-const { lines, untilNamed } = createHealthClient(admin.url, admin.token);
+const { fetchProblemText, waitForFinding } = createHealthClient(admin.url, admin.token);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitUntilCleared = (line: RegExp) =>
-  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await fetchProblemText(), line));
 const waitUntilIdle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api), LONG_WAIT);
 const readHealth = async () => (await sendOk(admin, 'GET /health')) as unknown as HealthReport;
 const refresh = (minionId: string) =>
   waitUntilPasses(`a pillar for ${minionId}`, async () =>
-    assert.ok((await bridge.ask({ minionId, pillarenv: 'auto' })).ok),
+    assert.ok((await bridge.requestPillar({ minionId, pillarenv: 'auto' })).ok),
   );
 
 /** Waits until exactly these minions are in a state other than `current`. */
@@ -142,19 +142,19 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
   await writeFile(hook, '#!/bin/sh\n[ "$RUDDER_NODE_ID" != db-7 ] || exit 3\n', { mode: 0o755 });
   await estate.minion('lab', 'db-7', []);
   const problemPattern = /One minion keeps its old policies\..* lab\/db-7 /u;
-  await untilNamed('rejected', problemPattern);
+  await waitForFinding('rejected', problemPattern);
   // Otherwise the next change could share a generation with db-7, which would fail too.
   await waitUntilIdle();
-  assert.doesNotMatch(await lines(), /old policies.*old policies/su);
+  assert.doesNotMatch(await fetchProblemText(), /old policies.*old policies/su);
   await estate.pillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'lab' }, 'own', 1n);
   await waitUntilCleared(/The last generation failed|The hook 10-veto/u);
-  assert.match(await lines(), problemPattern);
+  assert.match(await fetchProblemText(), problemPattern);
 
   const processes = [stack.nats, stack.kms, stack.sink, stack.api, stack.hooks, ...stack.mergers];
   for (const part of processes) await part.kill('SIGKILL');
   await stack.nats.restart();
   await Promise.all(processes.slice(1).map((part) => part.restart()));
-  await untilNamed('rejected', problemPattern);
+  await waitForFinding('rejected', problemPattern);
   assert.notEqual((await readHealth()).minions?.last_served_at, null);
   assert.match(await run('minion get lab db-7'), /\nstate +rejected\n/u);
 
@@ -190,7 +190,7 @@ test('a held inventory fails its minion, with the cause, until its next request 
   const { status, detail } = await sendAs(sender, 'POST /inventories', inventory('FreeBSD'));
   assert.equal(status, 409);
   await waitForStates({ 'web-1': 'failed' });
-  await untilNamed(
+  await waitForFinding(
     'failed_minions',
     /Requests are refused for 1 minion\. lab\/web-1: .*colonnade protection trust prod sender:inventories/u,
   );
@@ -253,7 +253,7 @@ test('while a 0.4.0 merger runs, states are unknown and merges keep working', as
       },
     }),
   );
-  await untilNamed(
+  await waitForFinding(
     'minion_states',
     /The states of minions are unknown\. An earlier release of pillar-merger/u,
   );
@@ -297,14 +297,14 @@ test('a master whose Redis password was changed is named until it is served agai
   await estate.minion('west', 'app-1', []);
   const requestPillar = async () => {
     await using client = world.bridge(credentials);
-    return await client.ask({ minionId: 'app-1', pillarenv: 'auto' });
+    return await client.requestPillar({ minionId: 'app-1', pillarenv: 'auto' });
   };
   await createMasterRedisUser(stack.redis, { ...credentials, redisAclRules: ['resetpass', '>changed'] });
   await waitUntilPasses('the problem', async () => {
     await assert.rejects(requestPillar);
-    assert.match(await lines(), /Redis refuses the password of the master west\./u);
+    assert.match(await fetchProblemText(), /Redis refuses the password of the master west\./u);
   });
-  await untilNamed('locked_out', /master west/u);
+  await waitForFinding('locked_out', /master west/u);
   await createMasterRedisUser(stack.redis, credentials);
   await waitUntilPasses('a pillar', async () => assert.ok((await requestPillar()).ok));
   await waitUntilCleared(/master west/u);

@@ -18,16 +18,18 @@ const world = resources.use(await startTestStack({ env: { MINIONS_PER_MASTER: '1
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const bridge = world.bridge(await world.addMaster('lab'));
-const { lines, warnings, untilNamed } = createHealthClient(admin.url, admin.token);
+const { fetchProblemText, fetchWarningText, waitForFinding } = createHealthClient(admin.url, admin.token);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitForWarning = (line: RegExp) =>
-  waitUntilPasses(String(line), async () => assert.match(await warnings(), line));
+  waitUntilPasses(String(line), async () => assert.match(await fetchWarningText(), line));
 const waitUntilCleared = (line: RegExp) =>
-  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch((await lines()) + (await warnings()), line));
+  waitUntilPasses(`no ${line}`, async () =>
+    assert.doesNotMatch((await fetchProblemText()) + (await fetchWarningText()), line),
+  );
 const isServed = async (minionId: string, pillarenv = 'auto') =>
-  (await bridge.ask({ minionId, pillarenv })).ok;
+  (await bridge.requestPillar({ minionId, pillarenv })).ok;
 const waitUntilServed = (id: string) => waitFor(`a pillar for ${id}`, () => isServed(id), LONG_WAIT);
 const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const run = (line: string) => runAsOnTerminal(line.split(' '), { env, cwd: stack.dir });
@@ -76,13 +78,13 @@ test('asking for a canceled task does not fail the minion', async () => {
 });
 
 test('a master that fills up is a warning, and a host that it refuses is a problem until it registers', async () => {
-  assert.doesNotMatch(await warnings(), /MINIONS_PER_MASTER/u);
+  assert.doesNotMatch(await fetchWarningText(), /MINIONS_PER_MASTER/u);
   for (const id of ['web-8', 'web-9', 'web-10']) {
     await waitUntilServed(id);
     await waitForWarning(/master lab has \d+ of its 10 minions.*minion delete/u);
   }
   assert.equal(await isServed('late'), false);
-  await untilNamed(
+  await waitForFinding(
     'unregistered',
     /lab get no pillar\. late: the master has 10 minions.*MINIONS_PER_MASTER/u,
   );
@@ -95,10 +97,10 @@ test('a host that its master is set to refuse is a warning', async () => {
   const strict = world.bridge(await world.addMaster('strict'));
   await sendOk(admin, 'PUT /masters/strict', { envs: [], on_unknown_minion: 'refuse' }, IF_MATCH_ANY);
   await waitUntilPasses('the warning', async () => {
-    await strict.ask({ minionId: 'stranger', pillarenv: 'auto' });
-    assert.match(await warnings(), /stranger: .*minion set strict/u);
+    await strict.requestPillar({ minionId: 'stranger', pillarenv: 'auto' });
+    assert.match(await fetchWarningText(), /stranger: .*minion set strict/u);
   });
-  assert.doesNotMatch(await lines(), /stranger/u);
+  assert.doesNotMatch(await fetchProblemText(), /stranger/u);
   await createEstateWriter(world.api).minion('strict', 'stranger', []);
   await waitUntilCleared(/stranger/u);
 });
@@ -114,11 +116,11 @@ test('a deletion hook whose command is missing is a problem, but a veto is not',
     );
   };
   await refuseWith('#!/bin/sh\nno-such-command\n', 'web-3');
-  await untilNamed('hook', /10-cmdb failed.*web-3 on lab: exit code 127/u);
+  await waitForFinding('hook', /10-cmdb failed.*web-3 on lab: exit code 127/u);
   await refuseWith('#!/bin/sh\nexit 1\n', 'web-4');
   await waitUntilCleared(/10-cmdb/u);
   await refuseWith('#!/no/such/shell\n', 'web-5');
-  await untilNamed('hook', /10-cmdb failed.*web-5 on lab/u);
+  await waitForFinding('hook', /10-cmdb failed.*web-5 on lab/u);
   await rm(hook);
   await waitUntilCleared(/10-cmdb/u);
 });
@@ -127,15 +129,15 @@ test('an expired token is a problem only if it is presented, and until it is del
   await waitUntilExpired();
   for (const token of [`col_${idle.id}_${'A'.repeat(43)}`, String(sender.token)])
     assert.equal((await sendAs({ ...admin, token }, 'GET /whoami')).status, 401);
-  await untilNamed('expired_token', /of sender has expired.*master lab.*inventory_token_file/u);
-  assert.doesNotMatch(await lines(), /of idle/u);
+  await waitForFinding('expired_token', /of sender has expired.*master lab.*inventory_token_file/u);
+  assert.doesNotMatch(await fetchProblemText(), /of idle/u);
   await sendOk(admin, `DELETE /tokens/${sender.id}`);
   await waitUntilCleared(/of sender/u);
 });
 
 test('expired tokens and unused enrollments give up their places, and an enrolled host keeps its own', async () => {
   await waitUntilExpired();
-  assert.doesNotMatch(await warnings(), /16 tokens/u);
+  assert.doesNotMatch(await fetchWarningText(), /16 tokens/u);
   await sendOk(admin, 'POST /masters/lab/enrolments');
   await sendOk({ ...admin, token: String(identity.token) }, 'POST /identity/renew');
   await waitUntilPasses('the last uses', async () => {

@@ -46,12 +46,12 @@ test('a write is one trace through store, event, generation and hook', async () 
   await writeFile(path.join(folder, '10-tell'), '#!/bin/sh\nenv > ../seen\nexit 32\n', { mode: 0o755 });
   const body = { tgt_type: 'root', name: 'password', value: SECRET, is_secret: true };
   await world.api.call('POST', '/pillars', body, { traceparent: toTraceparent(traceId) });
-  await collector.untilPath(traceId, /^pillar-api: POST \/pillars > .* > crypto-kms: \S+seal.api$/u);
-  await collector.untilPath(
+  await collector.waitForSpan(traceId, /^pillar-api: POST \/pillars > .* > crypto-kms: \S+seal.api$/u);
+  await collector.waitForSpan(
     traceId,
     /store write > pillar-api: publish pillar.created > .* > hook-runner: generation$/u,
   );
-  const hook = await collector.untilPath(
+  const hook = await collector.waitForSpan(
     traceId,
     /^pillar-api: POST \/pillars > .* > hook-runner: hook 10-tell$/u,
   );
@@ -66,7 +66,7 @@ test('a merge is one trace through store and crypto-kms to its audit record', as
   await createEstateWriter(world.api).minion('m1', 'web', []);
   assert.equal((await merge(traceId))?.ok, true);
   for (const step of ['store read', 'crypto-kms: ', 'audit record', 'redis reply']) {
-    await collector.untilPath(traceId, new RegExp(`^pillar-merger: merge > .*${step}`, 'u'));
+    await collector.waitForSpan(traceId, new RegExp(`^pillar-merger: merge > .*${step}`, 'u'));
   }
   await waitForLine(world.stack.auditLog, '"subresource":"pillar"', traceId);
 });
@@ -75,12 +75,12 @@ test('errors include their trace ID', async () => {
   const traceId = '3'.repeat(32);
   const reply = await merge(traceId, 'no token');
   assert.ok(reply?.ok === false && reply.error.message.endsWith(`(trace ${traceId})`));
-  assert.equal((await collector.untilPath(traceId, /merge$/u)).status.code, 2);
+  assert.equal((await collector.waitForSpan(traceId, /merge$/u)).status.code, 2);
   const response = await fetch(new URL('/masters', world.stack.api.url), {
     headers: { traceparent: 'garbage' },
   });
   const problem = (await response.json()) as { trace_id: string };
-  await collector.untilPath(problem.trace_id, /^pillar-api: GET \/masters$/u);
+  await collector.waitForSpan(problem.trace_id, /^pillar-api: GET \/masters$/u);
 });
 
 test('polling crypto-kms does not start a trace', () => {

@@ -34,7 +34,7 @@ export async function startAsUser(
   assert.ok(isReady(), output);
   const prelude = `colonnade() { '${process.execPath}' '${program}' "$@"; }; . .colonnade/data/cli.env`;
   return {
-    told: output,
+    output,
     pid: Number(child.pid),
     url: String(/^ {2}pillar-api +(\S+)/mu.exec(output)?.[1]),
     redisPort: Number(/^ {2}Redis .*:(\d+)/mu.exec(output)?.[1]),

@@ -21,6 +21,6 @@ test('an exchange that cannot start fails only a start that asked for it', async
   assert.ok(result.status !== 0 && result.error === undefined, result.stderr);
 
   await using installation = await startAsUser(getCliPath(), dir.path, ['--empty']);
-  assert.match(installation.told, /^Warning: the exchange did not start.*exchange/mu);
+  assert.match(installation.output, /^Warning: the exchange did not start.*exchange/mu);
   await installation.shell('colonnade master list');
 });

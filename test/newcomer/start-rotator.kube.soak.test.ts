@@ -28,7 +28,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
     },
   );
   assert.match(
-    installation.told,
+    installation.output,
     /^Running: .*, tls-rotator\.\nWarning: tls-rotator is not ready: .*crd\.yaml/mu,
   );
 
@@ -36,15 +36,15 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   const cluster = createClusterAdmin(kube.call);
   const ca = createTestCa(dir.path, 'ca');
   const { cert, key } = ca.issue('ingress');
-  for (const name of ['ingress', 'shop']) await cluster.namespace(name);
-  await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key });
+  for (const name of ['ingress', 'shop']) await cluster.createNamespace(name);
+  await cluster.createSecret('ingress', { 'tls.crt': cert, 'tls.key': key });
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
   await cluster.apply('common', { sourceSecretRef, namespaces: ['shop'], createIfMissing: true });
   await waitFor('the rotation', () => installation.shell('colonnade tls status common'), {
     limitMs: 120_000,
     everyMs: 2000,
   });
-  assert.equal((await cluster.textsOf('shop'))?.['tls.crt'], cert);
+  assert.equal((await cluster.readSecretData('shop'))?.['tls.crt'], cert);
 
   await cluster.setSecret('shop', { 'ca.crt': ca.cert });
   const nextCa = createTestCa(dir.path, 'next');

@@ -32,7 +32,7 @@ async function waitUntilMasterIsServed(): Promise<void> {
   };
   const requestPillar = async () => {
     await using bridge = connectBridge({ host: '127.0.0.1', port: redisPort, master: 'mine', ...login });
-    return (await bridge.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok;
+    return (await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto' })).ok;
   };
   await waitFor('an answer to the master', requestPillar, LONG_WAIT);
 }
@@ -69,7 +69,7 @@ test('settings reach the services, ignored ones are named, and a new master can 
   for (const part of ['api', 'nats', 'exchange'])
     await writeFile(resolvePath(`.colonnade/data/${part}-port`), String(await findFreePort()));
   await using installation = await start(['--empty'], settings);
-  assert.match(installation.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
+  assert.match(installation.output, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
   assert.equal((await fetch(`${installation.url}/metrics`)).status, 200);
   const refusal = await fetch(`${installation.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
   assert.match(await refusal.text(), /no OpenID Connect issuer/u);
@@ -82,10 +82,10 @@ test('settings reach the services, ignored ones are named, and a new master can 
     colonnade events publish order.placed '{"total": 42}' --key-file shop/key`);
   assert.match(await installation.shell('colonnade events receive --key-file shop/key'), /"total":42/u);
   assert.match(
-    installation.told,
+    installation.output,
     /^Running: pillar-api, pillar-merger, crypto-kms, audit-sink, hook-runner\.$/mu,
   );
-  assert.match(installation.told, /^Not running: tls-rotator.*--kubeconfig FILE/mu);
+  assert.match(installation.output, /^Not running: tls-rotator.*--kubeconfig FILE/mu);
   await assert.rejects(installation.shell('colonnade tls status'), { code: 6, stderr: /--kubeconfig FILE/u });
 });
 

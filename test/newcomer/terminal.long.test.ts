@@ -47,7 +47,7 @@ test("the README's examples run as written alongside npm start", { timeout: 600_
   await copyBuiltPackage(cwd);
   {
     await using installation = await startAsUser(path.join(cwd, 'scripts', 'colonnade.mjs'), cwd, []);
-    await checkWelcome(installation.told);
+    await checkWelcome(installation.output);
     const output = await followReadme(cwd);
     assert.match(output, new RegExp(`pillar-api +${VERSION}`, 'u'));
     assert.match(output, /greeting.*good morning/su);

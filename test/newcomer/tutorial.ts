@@ -32,8 +32,8 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
     }
     if (command.startsWith('npx colonnade start ')) {
       const program = path.join(cwd, 'node_modules', '.bin', 'colonnade');
-      const { told } = resources.use(await startAsUser(program, cwd, command.split(' ').slice(3), env));
-      return { code: 0, output: told };
+      const { output } = resources.use(await startAsUser(program, cwd, command.split(' ').slice(3), env));
+      return { code: 0, output };
     }
     if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
     return await run(command.replace('14505', publishPort).replace('14506', returnPort));

@@ -83,7 +83,7 @@ export function createRandomEstate(seed: number): RandomEstate {
       kind: 'minion',
       master: MASTER,
       id,
-      collections: random.some(COLLECTIONS, 3),
+      collections: random.pickSome(COLLECTIONS, 3),
     })),
     { kind: 'pillar', ...base, name: 'vault', value: secrets.vault ?? null, is_secret: true },
     buildPillar(base, 'login', { key: createMarker('!generate', { type: 'ssh-key', per: 'minion' }) }, true),
@@ -97,7 +97,7 @@ export function createRandomEstate(seed: number): RandomEstate {
               buildPillar(
                 scope,
                 MERGE_OPTIONS_PILLAR,
-                pickStrategies(scope === base ? NAMES : random.some(NAMES, 4)),
+                pickStrategies(scope === base ? NAMES : random.pickSome(NAMES, 4)),
               ),
             ]
           : []),
@@ -120,12 +120,15 @@ function generateMapping(random: Random, values: readonly Value[], depth: number
   const generateMember = (): Value => {
     if (depth > 1 && random.chance(0.3)) return generateMapping(random, values, depth - 1);
     if (random.chance(0.25))
-      return [generateItem(), ...random.some([...EDGE_CASE_VALUES, createMarker('!secret', 'unknown')], 3)];
+      return [
+        generateItem(),
+        ...random.pickSome([...EDGE_CASE_VALUES, createMarker('!secret', 'unknown')], 3),
+      ];
     return random.chance(0.3)
       ? random.pick([createMarker('!remove', null), createMarker('!secret', 'unknown'), ...RECIPES])
       : generateItem();
   };
-  const members = random.some(KEYS, 6).map((key) => [key, generateMember()] as const);
+  const members = random.pickSome(KEYS, 6).map((key) => [key, generateMember()] as const);
   return toOrderedObject(
     random.chance(0.2) ? [...members, ['given', createMarker('!secret', 'known')]] : members,
   );
@@ -139,8 +142,8 @@ function generateGrains(random: Random, id: string): Value {
     os: random.pick(['Debian', 'Rocky']),
     osrelease: random.pick(['9.4', '11.10', '12']),
     roles: random.pick<Value>(['web', ['db', 'web'], [], null]),
-    ipv4: ['127.0.0.1', ...random.some(['169.254.0.1', '192.0.2.1'], 1)],
-    ipv6: ['::1', ...random.some(['fe80::1', '2001:db8::1'], 1)],
+    ipv4: ['127.0.0.1', ...random.pickSome(['169.254.0.1', '192.0.2.1'], 1)],
+    ipv6: ['::1', ...random.pickSome(['fe80::1', '2001:db8::1'], 1)],
     site: random.pick<Value>(['east', 'west', 7n]),
   });
 }

@@ -43,7 +43,7 @@ test('COMPATIBILITY=0.4', async (t) => {
     await write.minion('east', 'web-1', ['web', 'eu']);
     await waitFor('the refresh', async () => (await readFile(updated, 'utf8')).includes('east/web-1'));
     await run('generation run --wait');
-    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
     assert.deepEqual(reply.ok && reply.collections, ['eu', 'web']);
   });
 
@@ -51,7 +51,7 @@ test('COMPATIBILITY=0.4', async (t) => {
     await save(`${hooksDir}/policy-generation-node-ready/30-no-shop`, REJECT_SHOP);
     await write.minion('east', 'web-1', ['shop', 'eu']);
     await run('generation run --all --wait', 5);
-    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
     await write.minion('east', 'web-1', ['web', 'eu']);
     assert.deepEqual(reply.ok && reply.collections, ['eu', 'web']);
   });

@@ -123,7 +123,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   await run('protection set prod --collection prod --approver lead'.split(' '));
   const tab = await openTab(browser, api.url);
   await tab.signIn(lead, 'proposals');
-  await tab.sees('No proposals yet');
+  await tab.waitForText('No proposals yet');
 
   const propose = async (command: string[]): Promise<string> =>
     JSON.parse(await run([...command, '--propose', '--reason', 'Testing', '--json'], [9])).id;
@@ -206,7 +206,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     }
   }
   assert.equal(seen.size, 3 * 4, `not every medium met every kind of change: ${[...seen].sort()}`);
-  assert.deepEqual(tab.faults, []);
+  assert.deepEqual(tab.problems, []);
 });
 
 /** @returns the command that makes the same change, or undefined if the step changes nothing */
@@ -308,7 +308,7 @@ const VISIBLE_SECTIONS = `[...document.querySelectorAll('main section')].map((se
 ])`;
 
 async function readConsole(tab: ConsoleTab, id: string): Promise<Review> {
-  await tab.go(`proposals/${id}`);
+  await tab.goTo(`proposals/${id}`);
   await tab.page.getByLabel('Approvals', { exact: true }).waitFor();
   return new Map(await tab.page.evaluate<[string, string[]][]>(VISIBLE_SECTIONS));
 }

@@ -112,7 +112,7 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     save(file, readText(file).replace(from, to));
   const undo = () => git('checkout', '--quiet', 'HEAD', '--', 'estate') + git('clean', '-fdq', 'estate');
   async function fetchPillar(minionId: string) {
-    const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto' });
     assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
     return toPlain(reply.pillar) as { motd?: string; nginx?: Record<string, unknown>; db?: object };
   }
@@ -513,11 +513,11 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     run,
     git,
     commit,
-    textOf: readText,
+    readText,
     save,
     edit,
     undo,
-    received: fetchPillar,
+    fetchPillar,
     tokenFile: (folder) => path.join(cli.dir, folder, 'token'),
     async runApplyJob(script) {
       const [login] = readRecipe('gitlab-ci.yml').apply.script as string[];

@@ -68,14 +68,14 @@ export const EDITS: Readonly<Record<string, Edit>> = {
         : generateMapping(random, targets, 2);
   },
   'set merge options'(estate, random) {
-    const options = random.some(NAMES, 4).map((name) => `${name}: ${random.pick(STRATEGIES)}`);
+    const options = random.pickSome(NAMES, 4).map((name) => `${name}: ${random.pick(STRATEGIES)}`);
     pickScope(estate, random).pillars[MERGE_OPTIONS_PILLAR] = `{${options.join(', ')}}`;
   },
   'change a rule'({ collections }, random) {
     random.pick(Object.values(collections)).rule = random.chance(0.7) ? generateRule(random) : undefined;
   },
   'change memberships'({ collections, minions }, random) {
-    random.pick(Object.values(minions)).collections = random.some(Object.keys(collections), 3);
+    random.pick(Object.values(minions)).collections = random.pickSome(Object.keys(collections), 3);
   },
   'move a collection'({ collections }, random) {
     const [id, moved] = random.pick(Object.entries(collections));
@@ -158,7 +158,9 @@ function generateRule(random: Random): string {
 }
 
 function generateMapping(random: Random, targets: readonly string[], depth: number): string {
-  const members = random.some(KEYS, 5).map((key) => `${key}: ${generateMember(random, targets, depth - 1)}`);
+  const members = random
+    .pickSome(KEYS, 5)
+    .map((key) => `${key}: ${generateMember(random, targets, depth - 1)}`);
   return `{${members.join(', ')}}`;
 }
 
@@ -168,5 +170,5 @@ function generateMember(random: Random, targets: readonly string[], depth: numbe
     return random.pick([TEXT, `!ref ${target}`, `!ref ${target}`, `!ref '${target}:a'`]);
   }
   if (depth > 0 && random.chance(0.4)) return generateMapping(random, targets, depth);
-  return random.chance(0.4) ? `[${random.some(SCALARS, 3).join(', ')}]` : random.pick(SCALARS);
+  return random.chance(0.4) ? `[${random.pickSome(SCALARS, 3).join(', ')}]` : random.pick(SCALARS);
 }

@@ -9,11 +9,11 @@ export type TestRepository = {
   runApplyJob(script: string): Promise<string>;
   git(...args: string[]): string;
   commit(subject: string): void;
-  textOf(file: string): string;
+  readText(file: string): string;
   save(file: string, text: string): void;
   edit(file: string, from: string | RegExp, to: string): void;
   undo(): void;
-  received(minionId: string): Promise<object>;
+  fetchPillar(minionId: string): Promise<object>;
   tokenFile(folder: string): string;
 };
 
@@ -27,8 +27,8 @@ const KEY = 'key-from-the-vendor';
 
 /** Tests that secrets survive everyday git. Each test continues from the previous one. */
 export function testGitSecrets(repository: TestRepository): void {
-  const { run, git, commit, textOf, save, edit, undo } = repository;
-  const fetchPillar = async () => (await repository.received('pay-1')) as ReceivedPillar;
+  const { run, git, commit, readText, save, edit, undo } = repository;
+  const fetchPillar = async () => (await repository.fetchPillar('pay-1')) as ReceivedPillar;
   const asEditor = () => ({ env: { COLONNADE_TOKEN_FILE: repository.tokenFile('dev') } });
   const configure = (text: string) => edit(SETTINGS, /$/u, `${text}\n`);
   const extractProposalId = (output: string) => /Proposal (\w+)/u.exec(output)?.[1];
@@ -41,7 +41,7 @@ export function testGitSecrets(repository: TestRepository): void {
   async function propose(line: string, stdin: string, flag = '--propose') {
     const output = await run(`${line} ${flag} --reason 'For a pull request'`, 9, { ...asEditor(), stdin });
     return {
-      said: output,
+      output,
       id: extractProposalId(output),
       line: /^\s*(\S+: !sealed \w+)$/mu.exec(output)?.[1] ?? assert.fail(output),
     };
@@ -65,7 +65,7 @@ export function testGitSecrets(repository: TestRepository): void {
       `${KEY}-2`,
       '--for-git',
     );
-    assert.doesNotMatch(pillarProposal.said, /colonnade proposal/u);
+    assert.doesNotMatch(pillarProposal.output, /colonnade proposal/u);
     assert.equal(JSON.parse(await run(`proposal get ${pillarProposal.id} --json`)).waiting, false);
     assert.match(await run(`proposal apply ${pillarProposal.id}`, 5), /only holds a secret for git/u);
     const plain = 'pillar create plain --collection pay --value 1 --for-git --reason No';
@@ -100,7 +100,7 @@ export function testGitSecrets(repository: TestRepository): void {
   test('a collection and its secrets are renamed in the files, and only a person can finish the move', async () => {
     const previous = await fetchPillar();
     await run('pull estate');
-    assert.match(textOf(PAY), /token: !secret *\n +vendor: !secret *\n/u);
+    assert.match(readText(PAY), /token: !secret *\n +vendor: !secret *\n/u);
     git('mv', PAY, BILLING);
     edit(MINION, 'pay', 'billing');
     const entry = '{from: "collection pay", to: "collection billing"}';
@@ -226,7 +226,7 @@ export function testGitSecrets(repository: TestRepository): void {
     edit(BILLING, /api_key: !secret */u, line);
     commit('Replace the key');
     await run('render estate --out rendered --minion pay-1 --master m1');
-    assert.match(textOf('rendered/minions/pay-1.sls'), /api_key/u);
+    assert.match(readText('rendered/minions/pay-1.sls'), /api_key/u);
     assert.doesNotMatch(await applyInCi(), /Warning/u);
     assert.equal((await fetchPillar()).shop?.api_key, `${KEY}-3`);
     await run('plan estate --check');

@@ -132,7 +132,7 @@ describe('exposure', () => {
   test('includes the environments that a minion requested under PILLARENV_POLICY=trust', async () => {
     await write.minion('east', 'bare', []);
     assert.deepEqual(await listExposure('master=east&minion_id=bare'), []);
-    assert.ok('pillar' in (await east.ask({ minionId: 'bare', pillarenv: 'collection:early' })));
+    assert.ok('pillar' in (await east.requestPillar({ minionId: 'bare', pillarenv: 'collection:early' })));
     await waitForExposure('master=east&minion_id=bare', 'early_key former-scope');
   });
 });
@@ -266,7 +266,7 @@ describe('under a protection', () => {
 
   test('the generator refuses that name to a minion that registers itself', async () => {
     const merge = async (bridge: BridgeClient, minionId: string) =>
-      inspect(await bridge.ask({ minionId, pillarenv: 'auto' }), { depth: 4 });
+      inspect(await bridge.requestPillar({ minionId, pillarenv: 'auto' }), { depth: 4 });
     assert.match(await merge(west, 'shop-8.auto'), /BEGIN CERTIFICATE/u);
     assert.match(await merge(west, 'shop-1.auto'), /protection prod/u);
     assert.match(await merge(east, 'shop-1.example'), /BEGIN CERTIFICATE/u);

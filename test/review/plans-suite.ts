@@ -70,7 +70,7 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
   while (stats.commits < COMMITS) {
     const estate = structuredClone(applied) ?? generateEstate(random);
     const next = KINDS[stats.commits % KINDS.length] as (typeof KINDS)[number];
-    const edits = applied ? [next, ...random.some([...KINDS, ...KINDS.slice(0, 1), next], 4)] : [];
+    const edits = applied ? [next, ...random.pickSome([...KINDS, ...KINDS.slice(0, 1), next], 4)] : [];
     for (const [, edit] of edits) edit(estate, random);
     writeFolder(path.join(cli.dir, 'estate'), estate);
     const subject = `Commit ${stats.commits} of seed ${seed}: ${edits.map(([kind]) => kind).join(', ')}`;

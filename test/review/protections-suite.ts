@@ -129,7 +129,7 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     assert.equal(applied.state, 'applied', JSON.stringify(applied));
   }
   async function fetchPillar(minionId: string): Promise<Row> {
-    const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto' });
     assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
     return toPlain(reply.pillar) as Row;
   }

@@ -11,7 +11,7 @@ export type TestEvent =
 export const WHOLE_FILE = 'the file';
 
 export type ResultCollector = {
-  take(event: TestEvent): void;
+  record(event: TestEvent): void;
   /** The name of the last test that began. */
   lastTest(): string | undefined;
   result(): Pick<FileResult, 'passed' | 'failures' | 'skips'>;
@@ -33,7 +33,7 @@ export function createResultCollector(file: string): ResultCollector {
     else skips.push({ name: getFullName(data), reason: String(data.skip ?? `to do ${data.todo}`) });
   };
   return {
-    take({ type, data }) {
+    record({ type, data }) {
       if (type === 'test:dequeue' && data.name !== file) lastTest = data.name;
       if (type === 'test:start') names[data.nesting] = data.name;
       if (type === 'test:pass') recordPass(data);

@@ -50,9 +50,9 @@ export async function createFixtureTree(files: Record<string, string>) {
         return { status, stdout, stderr, ran: ran.sort() };
       },
     );
-    return { child, ended: result };
+    return { child, result };
   };
-  const run = (...args: string[]) => start(args).ended;
+  const run = (...args: string[]) => start(args).result;
   git('init', '--quiet');
   const firstCommit = await commit({ 'package.json': '{"type":"module","version":"1.0.0"}', ...files });
   return { root, firstCommit, write, commit, start, run, [Symbol.asyncDispose]: dir[Symbol.asyncDispose] };

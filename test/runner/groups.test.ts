@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { groupFiles } from './groups.ts';
 
 const groupBySource = (texts: Record<string, string>) =>
-  groupFiles(Object.keys(texts), { textOf: (file) => texts[file] ?? '' });
+  groupFiles(Object.keys(texts), { getSource: (file) => texts[file] ?? '' });
 
 test('only the everyday files of one workspace share a process, unless they change it', () => {
   const [firstFile, secondFile] = ['packages/a/src/one.test.ts', 'packages/a/src/sub/two.test.ts'] as const;

@@ -10,9 +10,9 @@ const NEIGHBORHOOD = /^(?:(?:packages|services)\/[^/]+\/(?:src|test)|test\/[^/]+
 const MAX_FILES = 40;
 
 /** Divides files into groups that can each run in one process. The same files always give the same groups. */
-export function groupFiles(files: readonly string[], modules: Pick<ModuleGraph, 'textOf'>): string[][] {
+export function groupFiles(files: readonly string[], modules: Pick<ModuleGraph, 'getSource'>): string[][] {
   const needsOwnProcess = (file: string) =>
-    isLongTestFile(file) || isSoakTestFile(file) || CHANGES_PROCESS.test(modules.textOf(file));
+    isLongTestFile(file) || isSoakTestFile(file) || CHANGES_PROCESS.test(modules.getSource(file));
   const neighbors = Map.groupBy(files, (file) =>
     needsOwnProcess(file) ? file : (NEIGHBORHOOD.exec(file)?.[0] ?? file),
   );

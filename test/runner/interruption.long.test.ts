@@ -23,7 +23,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     skip: skipWithoutNodes(),
   }, async () => {
     await using tree = await createFixtureTree({ [FILE]: STARTS_HOST });
-    const { child, ended } = tree.start([]);
+    const { child, result } = tree.start([]);
     using _stopped = child;
     const readHost = async () =>
       /^cn(\w+)-1 (\d+)\n/u.exec(await readFile(path.join(tree.root, 'host'), 'utf8'));
@@ -39,7 +39,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     child.kill(signal);
     // npm passes on a signal that the terminal has already sent.
     child.kill('SIGTERM');
-    const { stdout } = await ended;
+    const { stdout } = await result;
     await waitFor('the cleanup', () => !traces.some(existsSync), { limitMs: 120_000 });
     if (signal === 'SIGKILL') return;
     assert.ok(stdout.includes(`interrupted: ${FILE}\n`), stdout);

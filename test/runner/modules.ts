@@ -10,9 +10,9 @@ const COMPUTED_IMPORT = /\bimport\(\s*`(\.[^`\n]+)`/gu;
 
 export type ModuleGraph = {
   /** Returns a file's code without comments, or nothing if there is no such file. */
-  textOf(file: string): string;
+  getSource(file: string): string;
   /** Returns these files and everything that they load, directly or not. */
-  loadedBy(files: readonly string[], ignore?: (importer: string, file: string) => boolean): string[];
+  listLoadedFiles(files: readonly string[], ignore?: (importer: string, file: string) => boolean): string[];
 };
 
 /** Reads each file only once, and only when it is needed. All paths are relative to the checkout. */
@@ -24,8 +24,8 @@ export function createModuleGraph(root: string): ModuleGraph {
     return module;
   };
   return {
-    textOf: (file) => read(file).text,
-    loadedBy(files, ignore) {
+    getSource: (file) => read(file).text,
+    listLoadedFiles(files, ignore) {
       const loaded = new Set(files);
       for (const importer of loaded) {
         for (const file of read(importer).imports) if (!ignore?.(importer, file)) loaded.add(file);

@@ -21,7 +21,7 @@ export type RunPlan = Omit<WorkloadForecast, 'waitsForBuild'> & {
   group: (files: readonly string[]) => string[][];
   alreadyPassed: number;
   /** Returns the seed with which a file last ran in the soak run, unless it passed. */
-  failingSeedOf: (file: string) => number | undefined;
+  findFailingSeed: (file: string) => number | undefined;
 };
 
 const TYPICAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
@@ -35,7 +35,7 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
   const modules = createModuleGraph(root);
   const slowFiles = selected.filter((file) => getSuite(file, suite) !== 'everyday');
   const findImporters = (helper: string) =>
-    new Set(slowFiles.filter((file) => modules.loadedBy([file]).includes(helper)));
+    new Set(slowFiles.filter((file) => modules.listLoadedFiles([file]).includes(helper)));
   const hostFiles = findImporters('test/deploy/hosts.ts').union(
     findImporters('test/support/kubeadm/cluster.ts'),
   );
@@ -85,11 +85,11 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
     // In the soak run, each file may have its own seed.
     group: (subset) => (suite === 'soak' ? subset.map((file) => [file]) : groupFiles(subset, modules)),
     alreadyPassed: shardFiles.length - files.length,
-    failingSeedOf(file) {
+    findFailingSeed(file) {
       const result = findResult(file);
       return result?.suite === 'soak' && result.outcome !== 'passed' ? result.seed : undefined;
     },
-    secondsOf: estimateSeconds,
+    estimateSeconds,
     simulatesHosts: (file) => hostFiles.has(file),
   };
 }
@@ -98,7 +98,7 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
 function takeShard(
   files: readonly string[],
   { index, count }: Shard,
-  estimateSeconds: RunPlan['secondsOf'],
+  estimateSeconds: RunPlan['estimateSeconds'],
 ): string[] {
   const loads = Array.from({ length: Math.min(count, files.length) }, () => 0);
   return sortLongestFirst(files.toSorted(), estimateSeconds).filter((file) => {

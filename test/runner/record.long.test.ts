@@ -17,7 +17,7 @@ describe('the soak run', () => {
   for (const signal of ['SIGKILL', 'SIGINT'] as const) {
     it(`resumes after ${signal}, and loses only the file that was running`, async () => {
       await using tree = await createFixtureTree({ [A]: buildTestSource(), [B]: HANGS });
-      const { child, ended } = tree.start(['--soak'], { HANG: '1' });
+      const { child, result } = tree.start(['--soak'], { HANG: '1' });
       try {
         await waitFor('the first result', async () => (await readResults(tree.root)).size > 0, {
           limitMs: 120_000,
@@ -25,7 +25,7 @@ describe('the soak run', () => {
       } finally {
         child.kill(signal);
       }
-      assert.notEqual((await ended).status, 0);
+      assert.notEqual((await result).status, 0);
       assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed' });
 
       // Committing the results doesn't change the code that they are about.
@@ -43,7 +43,7 @@ describe('the soak run', () => {
       [C]: buildTestSource('', '{ skip: true }'),
     };
     await using tree = await createFixtureTree(files);
-    assert.equal((await tree.start(['--soak'], { COLONNADE_TEST_SEED: '77' }).ended).status, 1);
+    assert.equal((await tree.start(['--soak'], { COLONNADE_TEST_SEED: '77' }).result).status, 1);
     assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed', [B]: 'failed', [C]: 'skipped' });
     const { at, seconds, cpuSeconds, ...rest } = (await readResults(tree.root)).get(`${A} soak`) ?? {};
     const expected = {
@@ -74,7 +74,7 @@ describe('the soak run', () => {
   it('keeps the seed of a failure until the file passes with it', async () => {
     const dependsOnSeed = buildTestSource(`if (process.env['COLONNADE_TEST_SEED'] === '7700000') throw 1;`);
     await using tree = await createFixtureTree({ [A]: dependsOnSeed });
-    await tree.start(['--soak'], { COLONNADE_TEST_SEED: '7700000' }).ended;
+    await tree.start(['--soak'], { COLONNADE_TEST_SEED: '7700000' }).result;
     assert.equal((await tree.run('--soak', '--missing')).status, 1);
     assert.equal((await checkTestResults(tree.root)).lines[1], `  ${A}: failed with seed 7700000`);
 
@@ -122,7 +122,7 @@ describe('the soak run', () => {
     await using tree = await createFixtureTree({
       [A]: `${buildTestSource()} test('two', () => { throw 1; });`,
     });
-    const { stderr } = await tree.start(['--soak'], { NODE_OPTIONS: '--test-name-pattern=one' }).ended;
+    const { stderr } = await tree.start(['--soak'], { NODE_OPTIONS: '--test-name-pattern=one' }).result;
     assert.match(stderr, /no results are recorded, because --test-name-pattern/u);
     assert.equal((await readResults(tree.root)).size, 0);
   });

@@ -8,17 +8,17 @@ import type { FileResult } from './tally.ts';
  */
 export async function runFiles(files: readonly string[], options: ProcessOptions): Promise<FileResult[]> {
   if (files.length === 0 || options.stop.aborted) return [];
-  const { results, filesEnded, fault } = await runProcess(files, options);
-  if (fault === undefined) return results.map(requireTests);
+  const { results, filesEnded, failure } = await runProcess(files, options);
+  if (failure === undefined) return results.map(requireTests);
   const finishedResults = results.slice(0, filesEnded).map(requireTests);
   if (options.stop.aborted) return finishedResults;
   const culprit = results[filesEnded];
-  if (culprit === undefined) return await findCulprit(finishedResults, fault, options);
+  if (culprit === undefined) return await findCulprit(finishedResults, failure, options);
   const confirmed = await rerunPassedFiles(finishedResults, options);
   if (options.stop.aborted) return finishedResults;
   return [
     ...confirmed,
-    addFailure(culprit, fault),
+    addFailure(culprit, failure),
     ...(await runFiles(files.slice(filesEnded + 1), options)),
   ];
 }

@@ -34,7 +34,7 @@ export type ProcessOptions = {
   root: string;
   stop: AbortSignal;
   /** The process is killed if one file takes longer than this. */
-  fileLimitMs: number;
+  fileTimeoutMs: number;
   /** Replaces the seed of the run. */
   seed?: number | undefined;
 };
@@ -45,12 +45,12 @@ export type ProcessOutcome = {
   /** The number of files that a shared process finished. */
   filesEnded: number;
   /** Why the process failed as a whole, if it crashed, hung or exited early. */
-  fault: unknown;
+  failure: unknown;
 };
 
 /** Runs test files in one process. Never throws. */
 export async function runProcess(files: readonly string[], options: ProcessOptions): Promise<ProcessOutcome> {
-  const { root, stop, fileLimitMs, seed } = options;
+  const { root, stop, fileTimeoutMs, seed } = options;
   const isShared = files.length > 1;
   const entry = isShared ? SHARED_PROCESS : path.join(root, files[0] as string);
   const watcher = watchProcess(entry, files, () => fileTimer.refresh());
@@ -61,8 +61,8 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
   };
   using fileTimer = setTimeout(
     abort,
-    fileLimitMs,
-    `it was stopped because it hadn't ended after ${fileLimitMs / 1000} s`,
+    fileTimeoutMs,
+    `it was stopped because it hadn't ended after ${fileTimeoutMs / 1000} s`,
   );
   using idleTimer = setTimeout(
     abort,
@@ -86,7 +86,7 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
     });
     for await (const event of events) {
       idleTimer.refresh();
-      watcher.take(event);
+      watcher.handleEvent(event);
     }
   } catch (error) {
     abort(`the test runner failed: ${String(error)}`);
@@ -136,14 +136,14 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
       return;
     }
     if (nesting === 0) reportingFile = fileStates.find(({ file }) => file === name) ?? reportingFile;
-    reportingFile.tests.take(event);
+    reportingFile.tests.record(event);
   };
   const handleDiagnostic = ({ file, message }: EventData.TestDiagnostic) => {
     if (file) reportingFile.output += `${message}\n`;
     if (LATE_ERROR.test(message)) failure ??= message;
   };
   return {
-    take(event: RunEvent): void {
+    handleEvent(event: RunEvent): void {
       switch (event.type) {
         case 'test:stdout':
         case 'test:stderr': {
@@ -187,7 +187,7 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
       return {
         results,
         filesEnded,
-        fault: failure ?? (isComplete ? undefined : 'it ended before its tests did'),
+        failure: failure ?? (isComplete ? undefined : 'it ended before its tests did'),
       };
     },
   };

@@ -21,7 +21,7 @@ export type SuiteSetup = {
   /** Called once, before the first file. */
   prepare(files: readonly string[], report: ReportProgress): Promise<WorkloadForecast['waitsForBuild']>;
   /** Starts the servers that a batch of files shares. */
-  share(files: readonly string[], report: ReportProgress): Promise<AsyncDisposable | undefined>;
+  startSharedServers(files: readonly string[], report: ReportProgress): Promise<AsyncDisposable | undefined>;
 };
 
 /** The exit code of a run in which nothing failed, but the budget left files out. */
@@ -45,7 +45,7 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   printCountOnExit();
   const start = Date.now();
   const readCpuUsage = trackCpuUsage();
-  const { options, seed, batches, group, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
+  const { options, seed, batches, group, alreadyPassed, findFailingSeed, estimateSeconds, simulatesHosts } =
     await readCommandLine(root).catch((error: Error) => {
       console.error(error.message);
       process.exit(1);
@@ -60,7 +60,7 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
 
   const stop = stopping.signal;
   const estimateGroupSeconds = (members: readonly string[]) =>
-    members.reduce((sum, file) => sum + secondsOf(file), 0);
+    members.reduce((sum, file) => sum + estimateSeconds(file), 0);
   let startedCount = 0;
   // The first file always starts, so that even a small budget makes progress.
   const fitsBudget = (members: readonly string[]) =>
@@ -73,11 +73,11 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
     // A first installation doesn't count against the file's time limit.
     while (members.some(waitsForBuild) && !stop.aborted) await delay(200);
     // A fresh seed would probably miss the failing case, and that pass would replace the failure.
-    const failingSeed = explicitSeed === undefined ? failingSeedOf(file) : undefined;
+    const failingSeed = explicitSeed === undefined ? findFailingSeed(file) : undefined;
     if (failingSeed !== undefined)
       console.log(`seed ${failingSeed} for ${file}, which has not passed with it yet`);
     const fileTimeoutMs = FILE_TIMEOUT_MINUTES[getSuite(file, options.suite)] * 60_000;
-    const results = await runFiles(members, { root, stop, fileLimitMs: fileTimeoutMs, seed: failingSeed });
+    const results = await runFiles(members, { root, stop, fileTimeoutMs, seed: failingSeed });
     for (const result of results) {
       // An interrupted process may have had a failure still to report, so its files keep their earlier results.
       if (!stop.aborted) await record?.(result, failingSeed ?? seed);
@@ -90,9 +90,9 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   for (const batch of batches) {
     const groups = group(batch);
     if (stop.aborted || !groups.some(fitsBudget)) continue;
-    await using _shared = await setup.share(batch, report);
+    await using _shared = await setup.startSharedServers(batch, report);
     await runConcurrently(groups, runAndPrint, stop, {
-      secondsOf: estimateGroupSeconds,
+      estimateSeconds: estimateGroupSeconds,
       simulatesHosts: (members) => members.some(simulatesHosts),
       waitsForBuild: (members) => members.some(waitsForBuild),
     });

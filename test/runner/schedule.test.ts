@@ -6,7 +6,7 @@ import { runConcurrently, type WorkloadForecast } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
 const UNIFORM_FORECAST: WorkloadForecast = {
-  secondsOf: () => 1,
+  estimateSeconds: () => 1,
   simulatesHosts: () => false,
   waitsForBuild: () => false,
 };
@@ -44,7 +44,7 @@ test('no further file starts after a stop', async () => {
 
 test('the longest files start first', async () => {
   const estimateSeconds = (file: string) => FILES.indexOf(file) / FILES.length;
-  assert.deepEqual(await recordStartOrder({ secondsOf: estimateSeconds }), FILES.toReversed());
+  assert.deepEqual(await recordStartOrder({ estimateSeconds }), FILES.toReversed());
 });
 
 test('a file that would wait for a build starts last', async () => {
@@ -56,7 +56,7 @@ test('a file that would wait for a build starts last', async () => {
 
 test('once each core has a heavy file, a light one starts next', async () => {
   const cores = Math.max(2, availableParallelism());
-  const started = await recordStartOrder({ secondsOf: (file) => (file === FILES.at(-1) ? 1 : 600) });
+  const started = await recordStartOrder({ estimateSeconds: (file) => (file === FILES.at(-1) ? 1 : 600) });
   assert.equal(started[cores], FILES.at(-1));
 });
 
@@ -64,10 +64,7 @@ test('simulated hosts take the place of two heavy files, and wait for every buil
   const cores = Math.max(2, availableParallelism());
   const estimateSeconds = (file: string) => (file === FILES.at(-1) ? 1 : 600);
   const simulatesHosts = (file: string) => file === FILES[0];
-  assert.equal(
-    (await recordStartOrder({ secondsOf: estimateSeconds, simulatesHosts }))[cores - 1],
-    FILES.at(-1),
-  );
+  assert.equal((await recordStartOrder({ estimateSeconds, simulatesHosts }))[cores - 1], FILES.at(-1));
   const started = await recordStartOrder({ simulatesHosts, waitsForBuild: (file) => file === FILES[1] });
   assert.deepEqual(started.slice(-2), FILES.slice(0, 2));
 });

@@ -15,7 +15,7 @@ const HEAVY_SECONDS = 120;
 
 /** `File` may also be a group of files that share a process. */
 export type WorkloadForecast<File = string> = {
-  secondsOf: (file: File) => number;
+  estimateSeconds: (file: File) => number;
   simulatesHosts: (file: File) => boolean;
   waitsForBuild: (file: File) => boolean;
 };
@@ -29,12 +29,13 @@ export async function runConcurrently<File>(
   files: readonly File[],
   run: (file: File) => Promise<void>,
   stop: AbortSignal,
-  { secondsOf, simulatesHosts, waitsForBuild }: WorkloadForecast<File>,
+  { estimateSeconds, simulatesHosts, waitsForBuild }: WorkloadForecast<File>,
 ): Promise<void> {
   const cores = Math.max(2, availableParallelism());
-  const queue = sortLongestFirst(files, secondsOf);
+  const queue = sortLongestFirst(files, estimateSeconds);
   const running = new Map<File, Promise<void>>();
-  const estimateCores = (file: File) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
+  const estimateCores = (file: File) =>
+    simulatesHosts(file) ? 2 : Number(estimateSeconds(file) >= HEAVY_SECONDS);
   // Simulated hosts have no CPU time to spare for a compiler.
   const isReady = (file: File) => !(simulatesHosts(file) ? queue.some(waitsForBuild) : waitsForBuild(file));
   const findSuitable = () => {
@@ -65,7 +66,7 @@ export async function runConcurrently<File>(
 
 export function sortLongestFirst<File>(
   files: readonly File[],
-  estimateSeconds: WorkloadForecast<File>['secondsOf'],
+  estimateSeconds: WorkloadForecast<File>['estimateSeconds'],
 ): File[] {
   return files.toSorted((a, b) => estimateSeconds(b) - estimateSeconds(a));
 }

@@ -21,13 +21,13 @@ const isServerChoice = (importer: string, file: string) =>
 /** Whether a file has variations, generated cases or a seed, either itself or in anything that it imports. */
 function doesMoreInSoak(modules: ModuleGraph, file: string): boolean {
   return modules
-    .loadedBy([file], isServerChoice)
-    .some((loadedFile) => READS_SOAK_SETTING.test(modules.textOf(loadedFile)));
+    .listLoadedFiles([file], isServerChoice)
+    .some((loadedFile) => READS_SOAK_SETTING.test(modules.getSource(loadedFile)));
 }
 
 /** Whether a soak file of the same name imports this one, and so already runs it in full. */
 function hasSoakWrapper(modules: ModuleGraph, file: string): boolean {
-  return modules.loadedBy([file.replace(/(?:\.long)?\.test\.ts$/u, '.soak.test.ts')]).includes(file);
+  return modules.listLoadedFiles([file.replace(/(?:\.long)?\.test\.ts$/u, '.soak.test.ts')]).includes(file);
 }
 
 /**

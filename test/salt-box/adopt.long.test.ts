@@ -97,7 +97,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
       )) {
         // A merger that has just started may be too slow to fetch its keys.
         const reply = await waitFor('a merge', async () => {
-          const attempt = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
+          const attempt = await bridge.requestPillar({ minionId, pillarenv, ttlMs: 10_000 });
           return attempt.ok || !attempt.error.code.endsWith('unavailable') ? attempt : undefined;
         });
         assert.equal(reply.ok ? stringifyOrdered(reply.pillar) : reply.error.code, pillar, pillarenv);

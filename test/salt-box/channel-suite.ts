@@ -133,7 +133,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
       const key = `colonnade:salt-box:${replyTo}`;
       const [[, holder] = [], [, expiry] = []] =
         (await channel.admin.multi().get(key).pexpiretime(key).exec()) ?? [];
-      return { holder: String(holder), end: expiry };
+      return { holder: String(holder), expiry };
     };
     /** Requests `WEB_1`, and calls `inspectClaim` until it returns true or the master stops waiting. */
     const askAndWatch = async (
@@ -261,9 +261,9 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
         assert.deepEqual(await ask(WEB_1), [WEB_1_REPLY]);
         await using _paused = await pause(world.stack.kms);
         const expiryByHolder = new Map<string, unknown>();
-        const { answer: reply, wasSeen } = await askAndWatch(async ({ holder, end }) => {
-          if (!expiryByHolder.has(holder)) expiryByHolder.set(holder, end);
-          return expiryByHolder.get(holder) !== end;
+        const { answer: reply, wasSeen } = await askAndWatch(async ({ holder, expiry }) => {
+          if (!expiryByHolder.has(holder)) expiryByHolder.set(holder, expiry);
+          return expiryByHolder.get(holder) !== expiry;
         });
         if (!reply) return false;
         assert.match(reply.error ?? '', TOO_SLOW);
@@ -318,14 +318,15 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
           world.stack.api.url.replace(/\/$/u, ''),
           world.stack.secrets.adminToken,
         );
-        const isQuiet = async () => !/still be answering|cannot answer Salt/u.test(await health.lines());
+        const isQuiet = async () =>
+          !/still be answering|cannot answer Salt/u.test(await health.fetchProblemText());
         const waitUntilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
         await waitUntilSubscribed();
         {
           using resources = new DisposableStack();
           const saltBox = resources.adopt(connectAdmin(channel.redis), (client) => client.disconnect());
           await saltBox.subscribe('master_get_pillar_data');
-          await health.untilNamed('salt_box', /still be answering.*3 subscribers but only 2 mergers/u);
+          await health.waitForFinding('salt_box', /still be answering.*3 subscribers but only 2 mergers/u);
         }
         await waitUntilQuiet();
         await channel.admin.call('ACL', 'SETUSER', 'colonnade', '-pubsub|numsub');
@@ -356,7 +357,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
           world.stack.api.url.replace(/\/$/u, ''),
           world.stack.secrets.adminToken,
         );
-        await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
+        await health.waitForFinding('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
         await channel.redis.kill('SIGKILL');
         await waitForFailure(/ECONNREFUSED/u);
         // Restarting makes Redis reload the user's permissions from its file.

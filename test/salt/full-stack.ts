@@ -208,11 +208,11 @@ function createStoppablePart(
   if (server === undefined) {
     return {
       codes,
-      takeAway: () => scenario.restartMaster({ library: false }),
-      bringBack: () => scenario.restartMaster({ library: true }),
+      stop: () => scenario.restartMaster({ library: false }),
+      restart: () => scenario.restartMaster({ library: true }),
     };
   }
-  return { codes, takeAway: () => server.kill('SIGKILL'), bringBack: () => server.restart() };
+  return { codes, stop: () => server.kill('SIGKILL'), restart: () => server.restart() };
 }
 
 async function isRefusalAudited({ stack }: TestStack): Promise<boolean> {

@@ -70,7 +70,7 @@ describe('moving a pillar tree', () => {
   const colonnade = (...args: string[]) => runInPipe([process.execPath, bundle, ...args], { env, cwd: root });
   /** Returns a minion's merged pillar without the bridge's marker. */
   const fetchMergedPillar = async (minionId: string) => {
-    const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 5000 });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 5000 });
     assert.ok(reply.ok);
     return toPlain(reply.pillar);
   };

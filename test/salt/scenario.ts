@@ -27,7 +27,7 @@ export type BridgeConnection = {
 export type ApiConnection = { url: string; token: string };
 
 /** A component that can be stopped, and the error codes that a minion then sees. */
-export type StoppablePart = { takeAway(): Promise<void>; bringBack(): Promise<void>; codes: RegExp };
+export type StoppablePart = { stop(): Promise<void>; restart(): Promise<void>; codes: RegExp };
 
 export const MINION = 'web-1';
 export const OTHER_MINION = 'db-1';
@@ -217,7 +217,7 @@ export async function checkApply(scenario: SaltScenario, apply = scenario.salt):
 
 /** Checks that a run is refused and writes nothing while the component is down, and works again once it is back. */
 export async function checkOutage(scenario: SaltScenario, part: StoppablePart): Promise<void> {
-  await part.takeAway();
+  await part.stop();
   try {
     await rm(scenario.target, { force: true });
     // This state has no guard, so it is Salt itself that refuses the run because of the module's error.
@@ -227,7 +227,7 @@ export async function checkOutage(scenario: SaltScenario, part: StoppablePart): 
     assert.ok(!existsSync(scenario.target), 'a file was written without the pillar');
     assertOnlyErrorCodes(refused);
   } finally {
-    await part.bringBack();
+    await part.restart();
   }
   await waitFor('the run to work again', () => checkApply(scenario, scenario.saltCall).then(() => true), {
     limitMs: 180_000,
@@ -329,7 +329,7 @@ export async function checkExplainDuringOutage(
   { saltRun }: SaltScenario,
   part: StoppablePart,
 ): Promise<void> {
-  await part.takeAway();
+  await part.stop();
   try {
     const { code, value, text } = await saltRun('colonnade.explain', MINION);
     const { errors, clock } = requireObject(value, text);
@@ -337,7 +337,7 @@ export async function checkExplainDuringOutage(
     assert.match(String(errors), part.codes);
     assert.ok(Number.isInteger(clock), text);
   } finally {
-    await part.bringBack();
+    await part.restart();
   }
 }
 

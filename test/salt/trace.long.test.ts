@@ -67,6 +67,6 @@ async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Pro
       ),
     { limitMs: 60_000 },
   );
-  await collector.untilPath(traceId, /^pillar-merger: merge > .*crypto-kms: audit record$/u);
+  await collector.waitForSpan(traceId, /^pillar-merger: merge > .*crypto-kms: audit record$/u);
   await waitFor('its record', async () => (await readFile(auditLog, 'utf8')).includes(traceId));
 }

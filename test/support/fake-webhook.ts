@@ -40,10 +40,10 @@ export async function startFakeWebhook(initialBehavior?: WebhookBehavior) {
   await listen();
   return {
     url: `http://127.0.0.1:${port}/audit`,
-    taken: accepted,
-    lists: batches,
+    accepted,
+    batches,
     ids: () => accepted.map((event) => String((event as ValueObject).auditID)),
-    behave: (next: WebhookBehavior | undefined) => {
+    setBehavior: (next: WebhookBehavior | undefined) => {
       behavior = next;
     },
     /** Stops listening, so that connections are refused. */

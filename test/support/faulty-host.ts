@@ -11,7 +11,7 @@ export type FaultyHost = AsyncDisposable & {
   /** Makes the date wrong by this much, until it is set to 0. Processes notice within a quarter of a second. */
   setClockAhead(ms: number): Promise<void>;
   /** Advances both the date and the monotonic clock, and runs the jobs that become due. Calls in flight may time out. */
-  passTime(ms: number): Promise<void>;
+  advanceTime(ms: number): Promise<void>;
   /** The host's date. */
   nowMs(): number;
   /** Returns the links from this host to one kind of server. */
@@ -30,9 +30,9 @@ export async function createFaultyHost(
   const resources = new AsyncDisposableStack();
   const links = new Map<number, ProxyLink>();
   for (const port of Object.values(servers).flat()) links.set(port, resources.use(await openProxyLink(port)));
-  const clock = { wrongMs: 0, passedMs: 0 };
+  const clock = { skewMs: 0, passedMs: 0 };
   const setClock = (change: Partial<typeof clock>): Promise<void> => {
-    const { wrongMs: skewMs, passedMs } = Object.assign(clock, change);
+    const { skewMs, passedMs } = Object.assign(clock, change);
     return replaceFile(clockFile, `${skewMs + passedMs} ${passedMs}`, { mode: 0o600 });
   };
   return {
@@ -42,9 +42,9 @@ export async function createFaultyHost(
       FAULTY_CLOCK_FILE: clockFile,
       FAULTY_DETOURS: JSON.stringify(Object.fromEntries(Array.from(links, ([to, { port }]) => [to, port]))),
     },
-    setClockAhead: (skewMs) => setClock({ wrongMs: skewMs }),
-    passTime: (ms) => setClock({ passedMs: clock.passedMs + ms }),
-    nowMs: () => Date.now() + clock.wrongMs + clock.passedMs,
+    setClockAhead: (skewMs) => setClock({ skewMs }),
+    advanceTime: (ms) => setClock({ passedMs: clock.passedMs + ms }),
+    nowMs: () => Date.now() + clock.skewMs + clock.passedMs,
     linksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };

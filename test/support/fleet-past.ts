@@ -15,11 +15,16 @@ export async function seedFleetHistory(
   for (const { daysAgo, served = [], keys, newKeys = [] } of days) {
     const nowMs = Date.now() - daysAgo * 86_400_000;
     const outcomes = served.map((id) => ({ master, id, at_ms: nowMs, clock: clock.tick }));
-    await store.noteMinions({ clock, nowMs, outcomes, masters: [{ id: master, servedAtMs: nowMs }] });
+    await store.recordMinionEvidence({
+      clock,
+      nowMs,
+      outcomes,
+      masters: [{ id: master, servedAtMs: nowMs }],
+    });
     if (keys === undefined) continue;
     const accepted = [...keys, ...newKeys]
       .sort()
       .map((id) => ({ id, fingerprint: keys.includes(id) ? 'aa' : 'bb' }));
-    await store.noteMinions({ clock, nowMs, status: { master, host: 'a', keys: { accepted } } });
+    await store.recordMinionEvidence({ clock, nowMs, status: { master, host: 'a', keys: { accepted } } });
   }
 }

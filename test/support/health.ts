@@ -37,12 +37,7 @@ export function createHealthClient(url: string, token: string) {
       },
       { limitMs: 120_000, everyMs: 500 },
     );
-  return {
-    report: fetchReport,
-    lines: fetchProblemText,
-    warnings: fetchWarningText,
-    untilNamed: waitForFinding,
-  };
+  return { fetchReport, fetchProblemText, fetchWarningText, waitForFinding };
 }
 
 /** Starts a lone pillar-api on the bus. Its store is an empty SQLite file, unless `env` sets `STORE_URL`. */
@@ -60,7 +55,7 @@ export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, 
         STORE_PATH: path.join(dir, 'estate.sqlite'),
         BOOTSTRAP_TOKEN_FILE: path.join(dir, 'token'),
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('pillar-api'),
+        NATS_NKEY_SEED: bus.getNkeySeed('pillar-api'),
         HTTP_PORT: '0',
         ...env,
       },

@@ -9,7 +9,7 @@ export type NatsCluster = AsyncDisposable & {
   readonly urls: string;
   readonly servers: readonly NatsServer[];
   /** Looks up a server by name, such as the leader that a stream or consumer reports. */
-  named(name: string): NatsServer;
+  getServer(name: string): NatsServer;
 };
 
 const SERVERS = 3;
@@ -49,7 +49,7 @@ export async function startNatsCluster(configText: string, advertise = true): Pr
   return {
     urls: servers.map(({ url }) => url).join(','),
     servers,
-    named: (name) => servers[Number(name.slice(NAME.length + 1))] as NatsServer,
+    getServer: (name) => servers[Number(name.slice(NAME.length + 1))] as NatsServer,
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -5,7 +5,7 @@ export type Random = {
   chance(probability: number): boolean;
   pick<T>(list: readonly T[]): T;
   /** Picks up to `maxCount` distinct items. */
-  some<T>(list: readonly T[], maxCount: number): T[];
+  pickSome<T>(list: readonly T[], maxCount: number): T[];
 };
 
 export function createRandom(seed: number): Random {
@@ -22,6 +22,6 @@ export function createRandom(seed: number): Random {
     below,
     chance: (probability) => next() < probability,
     pick,
-    some: (list, maxCount) => [...new Set(Array.from({ length: below(maxCount + 1) }, () => pick(list)))],
+    pickSome: (list, maxCount) => [...new Set(Array.from({ length: below(maxCount + 1) }, () => pick(list)))],
   };
 }

@@ -58,7 +58,12 @@ export type ReplicaSet = AsyncDisposable & {
   primary(): Promise<ReplicaSetMember>;
 };
 
-type LaunchOptions = ReplicaSetOptions & { program: string; dir: string; port: number; alone: boolean };
+type LaunchOptions = ReplicaSetOptions & {
+  program: string;
+  dir: string;
+  port: number;
+  isSoleMember: boolean;
+};
 
 const NAME = 'colonnade';
 const START_TIMEOUT_MS = 120_000;
@@ -89,7 +94,7 @@ export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<
       const dir = path.join(root, number);
       await mkdir(dir);
       return startup.use(
-        await startMember({ ...options, program, dir, port: await findFreePort(), alone: isSoleMember }),
+        await startMember({ ...options, program, dir, port: await findFreePort(), isSoleMember }),
       );
     }),
   );
@@ -110,7 +115,7 @@ async function startMember(launch: LaunchOptions): Promise<ReplicaSetMember> {
   const server = superviseServer(await startProcess(launch, logFile), logFile, async () => {
     const child = await startProcess(launch, logFile);
     // A lone member is briefly a secondary before it elects itself.
-    const roles: readonly Role[] = launch.alone ? ['primary'] : ['primary', 'secondary'];
+    const roles: readonly Role[] = launch.isSoleMember ? ['primary'] : ['primary', 'secondary'];
     await waitFor(`${url} to serve`, async () => roles.includes(await fetchRole(url, launch)), WAIT);
     return child;
   });

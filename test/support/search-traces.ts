@@ -40,7 +40,7 @@ export function findSecretLeaks(location: string, bytes: Buffer, secrets: readon
 export async function scanFolderForSecrets(
   dir: string,
   secrets: readonly string[],
-): Promise<{ files: number; traces: string[] }> {
+): Promise<{ files: number; leaks: string[] }> {
   let files = 0;
   const leaks: string[] = [];
   const entries = await readdir(dir, { withFileTypes: true });
@@ -55,5 +55,5 @@ export async function scanFolderForSecrets(
     files += 1;
     leaks.push(...findSecretLeaks(file, bytes, secrets));
   }
-  return { files, traces: leaks };
+  return { files, leaks };
 }

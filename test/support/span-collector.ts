@@ -30,7 +30,7 @@ export type SpanCollector = Disposable & {
   /**
    * Waits until the trace has a span whose ancestry matches `pattern`. The names are joined by ` > `, outermost first.
    */
-  untilPath(traceId: string, pattern: RegExp): Promise<Span>;
+  waitForSpan(traceId: string, pattern: RegExp): Promise<Span>;
 };
 
 /** Starts an OTLP receiver on loopback, and parses the spans that arrive as JSON. */
@@ -64,7 +64,7 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
       // Traces must stay connected regardless of this setting.
       OTEL_PROPAGATORS: 'b3',
     },
-    async untilPath(traceId, pattern) {
+    async waitForSpan(traceId, pattern) {
       const trace = () => spans.filter((span) => span.traceId === traceId);
       return await waitFor(
         String(pattern),

@@ -20,7 +20,7 @@ async function main(): Promise<void> {
   if (minionId === undefined) throw new Error(USAGE);
   await using bridge = await connectAsMaster('data');
   const requestPillar = async (): Promise<string> => {
-    const reply = await bridge.ask({ minionId, pillarenv: values.pillarenv });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: values.pillarenv });
     if (!reply.ok) throw new Error(`${reply.error.code}: ${reply.error.message}`);
     return Object.entries(reply.pillar as Record<string, Value>)
       .map(([name, value]) => `${name.padEnd(19)} ${stringifyOrdered(value)}`)

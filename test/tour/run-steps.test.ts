@@ -27,10 +27,14 @@ async function runTourWith(run: Run) {
 const FAILURES: [string, Run, string][] = [
   ['a command that fails', (shell) => shell.run('exit 3'), '"exit 3" ended with exit code 3'],
   ['a wrong result', (shell) => shell.run('echo 41', '42'), 'the output of "echo 41" lacks 42'],
-  ['a missing refusal', (shell) => shell.refuse('echo no', 'no'), 'should have been refused'],
-  ['a refusal for another reason', (shell) => shell.refuse('echo crash; false', /veto/u), 'lacks /veto/u'],
+  ['a missing refusal', (shell) => shell.expectFailure('echo no', 'no'), 'should have been refused'],
+  [
+    'a refusal for another reason',
+    (shell) => shell.expectFailure('echo crash; false', /veto/u),
+    'lacks /veto/u',
+  ],
   ['a server that exits', (shell) => shell.background('A=1 false', 'ready'), 'ended early'],
-  ['work that never finishes', (shell) => shell.until('a copy', async () => false, 1), 'for a copy'],
+  ['work that never finishes', (shell) => shell.waitUntil('a copy', async () => false, 1), 'for a copy'],
 ];
 
 for (const [name, run, reason] of FAILURES) {

@@ -30,11 +30,11 @@ export type TourShell = {
    */
   run(command: string, ...expected: Expected[]): Promise<string>;
   /** Like `run`, for a command that must fail. */
-  refuse(command: string, ...expected: [Expected, ...Expected[]]): Promise<string>;
+  expectFailure(command: string, ...expected: [Expected, ...Expected[]]): Promise<string>;
   /** Starts a command, and returns once its output has `ready`. @throws Error if it exits before then */
   background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<BackgroundCommand>;
   /** Waits for work that a service does in the background. @throws Error if it takes too long */
-  until(description: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
+  waitUntil(description: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
 };
 
 type Expected = string | RegExp;
@@ -58,7 +58,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     return { child, output: async () => stripVTControlCharacters(await readFile(logFile, 'utf8')) };
   };
 
-  const waitUntil: TourShell['until'] = async (description, condition, limitMs = TIMEOUT_MS) => {
+  const waitUntil: TourShell['waitUntil'] = async (description, condition, limitMs = TIMEOUT_MS) => {
     await waitFor(description, async () => signal.aborted || (await condition()), { limitMs, everyMs: 100 });
     signal.throwIfAborted();
   };
@@ -106,9 +106,9 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
 
   return {
     run: (command, ...expected) => run(command, true, expected),
-    refuse: (command, ...expected) => run(command, false, expected),
+    expectFailure: (command, ...expected) => run(command, false, expected),
     background,
-    until: waitUntil,
+    waitUntil,
   };
 }
 

@@ -17,7 +17,7 @@ export async function requestPillar(credentialsDir: string, port: number, minion
   const token = await read('token');
   const attempt = async () => {
     await using bridge = connectBridge({ host: '127.0.0.1', port, ...login, master, token });
-    const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
+    const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
     return reply.ok ? (reply.pillar as Value) : assert.fail(reply.error.message);
   };
   return await waitFor(`the pillar of ${minionId}`, attempt, { limitMs: 120_000, everyMs: 500 });

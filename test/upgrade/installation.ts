@@ -59,7 +59,7 @@ export async function startInstallation(
     auditLog,
     api: balancer,
     directApi: createClient('pillar-api-1'),
-    witness: owner.adopt(await connectNatsObserver(nats.url), (connection) => connection.close()),
+    observer: owner.adopt(await connectNatsObserver(nats.url), (connection) => connection.close()),
     folders: ['logs', 'audit', 'hooks', 'kms'].map((name) => path.join(dir, name)),
     async addMaster(id) {
       const credentials = await registerMaster(system.directApi, id, []);
@@ -75,7 +75,7 @@ export async function startInstallation(
     replicas,
     redis,
     balancer,
-    clientOf: createClient,
+    createClient,
     upgradeNats: () => upgradeNats(nats, secrets),
     select,
   };

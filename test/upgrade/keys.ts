@@ -44,7 +44,7 @@ export function testKeyCompatibility(commit: string): void {
       version.openInstallation(file, {
         version: '1',
         signal: t.signal,
-        say() {},
+        print() {},
         createSecrets: true,
         recoveryKey,
       });

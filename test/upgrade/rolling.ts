@@ -37,7 +37,7 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
   const dir = owner.use(await tempDir('upgrade')).path;
   const mongo = store === 'mongo' ? owner.use(await startReplicaSet({ members: 1 })) : undefined;
   const storeUrl = mongo?.url.replace('/?', '/colonnade?') ?? `sqlite://${dir}/estate/estate.sqlite`;
-  const { system, replicas, balancer, clientOf, upgradeNats, select } = await startInstallation(
+  const { system, replicas, balancer, createClient, upgradeNats, select } = await startInstallation(
     { dir, release, storeUrl },
     owner,
   );
@@ -64,12 +64,12 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
     await select(version);
     for (const [id, replica] of order) {
       process.stderr.write(`starting ${id} from ${version}\n`);
-      const replacing = balancer.without(id, async () => {
+      const replacing = balancer.withDrained(id, async () => {
         await replica.restart();
         await waitUntilReady([...replicas.values()]);
       });
       await (replica.name === 'hook-runner' ? pollDuringHandover(replacing, system.directApi) : replacing);
-      const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
+      const apis = [createClient('pillar-api-1'), createClient('pillar-api-2')] as const;
       await Promise.all([
         exerciseApis(apis[0], apis[1]),
         exerciseApis(apis[1], apis[0]),

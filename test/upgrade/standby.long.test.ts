@@ -12,7 +12,7 @@ const FIRST = { HOOKS_FAILOVER: 'first' };
 async function prepare(commit: string) {
   const release = path.join(await installRelease(commit), 'services/hook-runner/src/main.ts');
   const hosts = await prepareHosts(new Map([['served-0', 'first']]));
-  await hosts.hook('key-changed', '10', 'exit 0');
+  await hosts.addHook('key-changed', '10', 'exit 0');
   const runHook = async (total: number) => {
     await hosts.publish('key.activated', `/keys/${total}`, { kid: 'k' });
     await waitFor(
@@ -24,7 +24,7 @@ async function prepare(commit: string) {
   const waitForStandby = (value: string, host = 'b') =>
     waitFor(
       `the standby to have ${value}`,
-      async () => (await hosts.onDisk(host, 'served-0')) === value,
+      async () => (await hosts.readValueOnDisk(host, 'served-0')) === value,
       LONG_WAIT,
     );
   return { release, hosts, runHook, untilFollowed: waitForStandby };
@@ -38,24 +38,24 @@ async function checkHandover(commit: string): Promise<void> {
   const { release, hosts, runHook, untilFollowed } = await prepare(commit);
   await using _hosts = hosts;
   const old = await hosts.startProcess('a', FIRST, release);
-  await hosts.change();
+  await hosts.changePillars();
   await runHook(1);
-  const upgraded = await hosts.start(hosts.envOf('b', STANDBY));
+  const upgraded = await hosts.start(hosts.buildEnv('b', STANDBY));
   await untilFollowed('first');
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
 
   await old.kill('SIGTERM');
-  await hosts.untilRoles({ b: 'leader' });
-  assert.equal(await hosts.served('served-0'), 'first');
+  await hosts.waitForRoles({ b: 'leader' });
+  assert.equal(await hosts.fetchServedValue('served-0'), 'first');
   await runHook(2);
-  await hosts.change({ 'served-0': 'second' });
+  await hosts.changePillars({ 'served-0': 'second' });
   await old.restart();
   await untilFollowed('second', 'a');
-  await hosts.untilRoles({ a: 'standby', b: 'leader' });
+  await hosts.waitForRoles({ a: 'standby', b: 'leader' });
 
   await upgraded[Symbol.asyncDispose]();
-  await hosts.untilRoles({ a: 'leader' });
-  assert.equal(await hosts.served('served-0'), 'second');
+  await hosts.waitForRoles({ a: 'leader' });
+  assert.equal(await hosts.fetchServedValue('served-0'), 'second');
   await runHook(3);
 }
 
@@ -65,28 +65,28 @@ soakTest(
     const { release, hosts, runHook, untilFollowed } = await prepare(RELEASES['0.3']);
     await using _hosts = hosts;
     // The standby starts first, so only its setting keeps it from leading.
-    const standby = await hosts.start(hosts.envOf('b', STANDBY));
+    const standby = await hosts.start(hosts.buildEnv('b', STANDBY));
     const old = await hosts.startProcess('a', {}, release);
-    await hosts.change();
+    await hosts.changePillars();
     await runHook(1);
-    await hosts.untilRoles({ a: 'released', b: 'unfit' });
+    await hosts.waitForRoles({ a: 'released', b: 'unfit' });
     await old[Symbol.asyncDispose]();
 
-    const upgraded = await hosts.start(hosts.envOf('a', FIRST));
+    const upgraded = await hosts.start(hosts.buildEnv('a', FIRST));
     await untilFollowed('first');
-    await hosts.untilRoles({ a: 'leader', b: 'standby' });
+    await hosts.waitForRoles({ a: 'leader', b: 'standby' });
     await runHook(2);
     await standby[Symbol.asyncDispose]();
     await upgraded[Symbol.asyncDispose]();
 
     const rolledBack = await hosts.startProcess('a', {}, release);
     await runHook(3);
-    assert.equal(await hosts.served('served-0'), 'first');
-    await hosts.change({ 'served-0': 'second' });
+    assert.equal(await hosts.fetchServedValue('served-0'), 'first');
+    await hosts.changePillars({ 'served-0': 'second' });
     await rolledBack[Symbol.asyncDispose]();
 
-    await hosts.start(hosts.envOf('a', FIRST));
-    await hosts.start(hosts.envOf('b', STANDBY));
+    await hosts.start(hosts.buildEnv('a', FIRST));
+    await hosts.start(hosts.buildEnv('b', STANDBY));
     await untilFollowed('second');
     await runHook(4);
   },
@@ -95,10 +95,10 @@ soakTest(
 soakTest('a standby that was left running after a downgrade does not lead', async () => {
   const { release, hosts } = await prepare(RELEASES['0.3']);
   await using _hosts = hosts;
-  const upgraded = await hosts.start(hosts.envOf('a', FIRST));
-  await hosts.start(hosts.envOf('b', STANDBY));
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  const upgraded = await hosts.start(hosts.buildEnv('a', FIRST));
+  await hosts.start(hosts.buildEnv('b', STANDBY));
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
   await upgraded[Symbol.asyncDispose]();
   await hosts.startProcess('a', {}, release);
-  await hosts.untilRoles({ a: 'released', b: 'unfit' });
+  await hosts.waitForRoles({ a: 'released', b: 'unfit' });
 });

@@ -163,7 +163,7 @@ function addTests(commit: string): void {
     );
     await using previous = await start(releasedCli);
     const run = (line: string) => previous.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
-    await signInAs({ at: resolvePath, run }, issuer, 'admin');
+    await signInAs({ resolvePath, run }, issuer, 'admin');
     const fill = [FILL, isSince04 && FILL_SINCE_0_4, isSince05 && FILL_SINCE_0_5];
     const review = [REVIEW, isSince04 && REVIEW_SINCE_0_4, isSince05 && REVIEW_SINCE_0_5];
     await previous.shell([...fill, ...review].filter(Boolean).join('\n'));

@@ -46,7 +46,7 @@ export async function pollDuringHandover(handover: Promise<void>, api: ApiClient
 /** Registers a new minion through a merge, and gives it a task with a secret and an identity. */
 export async function runTask(api: ApiClient, bridge: BridgeClient, master: string): Promise<void> {
   const id = randomUUID();
-  const reply = await bridge.ask({ minionId: id, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
+  const reply = await bridge.requestPillar({ minionId: id, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
   assert.partialDeepStrictEqual(reply, { ok: true });
   await api.call('POST', '/tasks/templates', { id, name: id, schema: { type: 'object' } });
   const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];

@@ -7,7 +7,7 @@ type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri
   Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
 
 /** The parts of a sentence that follows the user's name. `where` and `rest` bring their own leading separator. */
-export type AuditSentence = { deed: string; object: string; where: string; rest: string };
+export type AuditSentence = { action: string; object: string; where: string; rest: string };
 
 /** Everyday words for the API's verbs. */
 const VERBS = new Map([
@@ -144,14 +144,14 @@ const WRITE_VERBS = new Set(['create', 'update', 'patch', 'delete', 'deletecolle
 
 /** Describes a record in one line, with the ID of its proposal. */
 export function formatAuditAction(record: AuditAction): string {
-  const { deed, object, where, rest } = describeAuditAction(record);
+  const { action, object, where, rest } = describeAuditAction(record);
   const { result, proposal = '' } = record.outcome ?? {};
   const emergency = result === 'emergency' ? ' in an emergency' : '';
   const id = proposal === '' || proposal === object ? '' : ` (proposal ${proposal})`;
   // The calling service may record the same action, so this line must not read as a second one.
   const source = record.uri.startsWith('nats:colonnade.kms.') ? ' (in crypto-kms)' : '';
   const cluster = record.cluster === undefined ? '' : ` (in the cluster ${formatName(record.cluster)})`;
-  return `${deed}${object && ` ${formatName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
+  return `${action}${object && ` ${formatName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
 }
 
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */
@@ -159,7 +159,7 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const record = withoutProposalId(rawRecord);
   const { name, uri, resource, notes, facts } = record;
   const report = LOG_REPORT_PHRASES.get(record.verb);
-  if (report !== undefined) return { deed: report, object: '', where: '', rest: name && ` (${name})` };
+  if (report !== undefined) return { action: report, object: '', where: '', rest: name && ` (${name})` };
   const phrase = buildActionPhrase(record);
   const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
   const action = [conjugateVerb(verb, record), ...words].join(' ');
@@ -167,11 +167,10 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
   const detail = summary && (phrase === getActionVerb(record) ? ` ${summary}` : ` (${summary})`);
   const rest = `${detail}${describeObstacle(record)}`;
-  if (facts?.move !== undefined)
-    return { deed: action, ...describeMove(facts.move.from, facts.move.to), rest };
+  if (facts?.move !== undefined) return { action, ...describeMove(facts.move.from, facts.move.to), rest };
   const object = phrase.endsWith('*') ? (resource === '' ? uri : name) : '';
   const location = describeLocation(record);
-  return { deed: action, object, where: location && ` in ${location}`, rest };
+  return { action, object, where: location && ` in ${location}`, rest };
 }
 
 type PillarLocation = { name: string; pillarenv: string };

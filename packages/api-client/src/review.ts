@@ -23,7 +23,7 @@ export type EffectRow = {
   kind: 'effect';
   path: string;
   env?: string | undefined;
-  who: AffectedMinions;
+  affected: AffectedMinions;
   sides?: ChangeSides;
   remark?: string | undefined;
 };
@@ -31,12 +31,12 @@ export type EffectRow = {
 type SecretRow = { kind: 'secret'; secret: NonNullable<ProposalPlan['secrets']>[number] };
 export type ReviewRow = RemarkRow | RecordRow | EffectRow | SecretRow;
 
-/** `title` contains no user text, and `more` counts the rows that are left out. */
+/** `title` contains no user text, and `omittedCount` counts the rows that are left out. */
 export type ReviewSection = {
   id: string;
   title: string;
   rows: ReviewRow[];
-  more: number;
+  omittedCount: number;
   isAlarming?: boolean;
 };
 
@@ -147,7 +147,7 @@ export function buildAppliedReview({ secrets, secrets_more, ...written }: Writte
 const NO_OUTCOME: PlanOutcome = { coverage: [] };
 
 function buildSection(id: string, title: string, rows: ReviewRow[], omittedCount = 0): ReviewSection {
-  return { id, title, rows, more: omittedCount };
+  return { id, title, rows, omittedCount };
 }
 
 function buildRemarkRows(sign: RemarkRow['sign'], texts: readonly string[]): RemarkRow[] {
@@ -194,13 +194,13 @@ function buildBrokenReferenceRows(
     listRowKeys(row).some((key) => !listedKeys.has(key)),
   );
   return [...(effects?.broken ?? []), ...preexistingRows].map(({ path, env, reason, ...affected }) => {
-    return { kind: 'effect', path, env, who: affected, remark: reason };
+    return { kind: 'effect', path, env, affected, remark: reason };
   });
 }
 
 function buildViolationRows(effects: Effects | undefined): EffectRow[] {
   return (effects?.misfits ?? []).map(({ name: _, path, env, reason, scope, ...affected }) => {
-    return { kind: 'effect', path, env, who: affected, remark: `${reason}, by the schema in ${scope}` };
+    return { kind: 'effect', path, env, affected, remark: `${reason}, by the schema in ${scope}` };
   });
 }
 
@@ -218,7 +218,7 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
       const sides = { before: effectSideToOutline(before), after: effectSideToOutline(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
-      return { kind: 'effect', path, env, who: affectedMinions, sides, remark };
+      return { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
     });
   const title =
     id === 'effects'

@@ -28,7 +28,7 @@ export type Api = {
   callWithJson<Name extends OperationName>(
     name: Name,
     request?: OperationRequest<Name>,
-  ): Promise<{ answer: OperationResponse<Name>; json: string }>;
+  ): Promise<{ response: OperationResponse<Name>; json: string }>;
   /** Like `call`, but returns undefined for a status of 400 or higher. */
   tryCall<Name extends OperationName>(
     name: Name,
@@ -99,7 +99,7 @@ export function createApi(
     async callWithJson(name, request) {
       const { method, path, body, headers } = buildRequest(name, request);
       const response = await client.call(method, path, body, headers);
-      return { answer: unwrapResponse(name, response), json: new TextDecoder().decode(response.bytes) };
+      return { response: unwrapResponse(name, response), json: new TextDecoder().decode(response.bytes) };
     },
     async tryCall(name, request) {
       const { method, path, body, headers } = buildRequest(name, request);

@@ -9,18 +9,18 @@ export type AnchorCheck = {
    * @param isOpening true if the point starts a file or follows a gap. An anchor there may belong to the earlier records,
    * so a different head is not an error
    */
-  pass(point: ChainPoint, location: { file: string; line: number }, isOpening?: boolean): void;
+  compare(point: ChainPoint, location: { file: string; line: number }, isOpening?: boolean): void;
   /** Notes that the first log file starts with a record saying that earlier records are stored elsewhere. */
-  beginsAfter(point: ChainPoint): void;
+  recordStart(point: ChainPoint): void;
   /** Notes that a gap record skips from one sequence number to another, declaring the records in between lost. */
-  leaps(from: ChainPoint, to: number): void;
-  met(): number;
-  /** The number of anchors that predate the log. Valid only after `judge`. */
-  passedOver(): number;
+  recordGap(from: ChainPoint, to: number): void;
+  countMatched(): number;
+  /** The number of anchors that predate the log. Valid only after `findViolation`. */
+  countPredating(): number;
   /** Returns the first anchor that is missing or differs. Call this after the walk has ended. */
-  judge(
+  findViolation(
     logPath: string,
-    walk: { opened: ChainPoint | undefined; before: ChainPoint | undefined },
+    walk: { logStart: ChainPoint | undefined; previousEnd: ChainPoint | undefined },
     result: LogVerification,
   ): ChainViolation | undefined;
 };
@@ -44,26 +44,26 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
   const isInGap = ({ stream_created, seq }: AuditAnchor) =>
     gaps.some(({ stream, from, to }) => stream === stream_created && seq > from && seq <= to);
   return {
-    pass({ stream, seq, head }, location, isOpening = false) {
+    compare({ stream, seq, head }, location, isOpening = false) {
       const position = `${stream} ${seq}`;
       if (!anchoredPositions.has(position)) return;
       const key = toAnchorKey(stream, seq, head);
       if (anchorsByKey.has(key)) matchedKeys.add(key);
       else if (!isOpening && !mismatchLocations.has(position)) mismatchLocations.set(position, location);
     },
-    beginsAfter(point) {
+    recordStart(point) {
       startPoint = point;
     },
-    leaps({ stream, seq }, to) {
+    recordGap({ stream, seq }, to) {
       gaps.push({ stream, from: seq, to });
     },
-    met: () => matchedKeys.size,
-    passedOver: () => predatingCount,
-    judge(logPath, { opened, before: end }, result) {
+    countMatched: () => matchedKeys.size,
+    countPredating: () => predatingCount,
+    findViolation(logPath, { logStart, previousEnd: end }, result) {
       const entries = [...anchorsByKey];
       const firstMatchIndex = entries.findIndex(([key]) => matchedKeys.has(key));
       const unmatched = entries.flatMap(([key, anchor], i) =>
-        matchedKeys.has(key) || (i < firstMatchIndex && predatesLog(anchor, opened)) ? [] : [anchor],
+        matchedKeys.has(key) || (i < firstMatchIndex && predatesLog(anchor, logStart)) ? [] : [anchor],
       );
       predatingCount = entries.length - matchedKeys.size - unmatched.length;
       const differing = unmatched.find((anchor) =>

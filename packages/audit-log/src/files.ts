@@ -26,10 +26,10 @@ export function getLogFileNames(logPath: string) {
     journal: getJournalPath(logPath),
     lock: `${logPath}.lock`,
     times: `${logPath}.times`,
-    journalOf: getJournalPath,
-    rotatedAt: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
+    getJournalPath,
+    getRotatedPath: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
     /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */
-    async list(): Promise<RotatedLog[]> {
+    async listRotated(): Promise<RotatedLog[]> {
       const byStamp = new Map<string, RotatedLog>();
       for (const name of await readdir(dir)) {
         const [, stamp, gz, chain] = rotatedPattern.exec(name) ?? [];
@@ -75,12 +75,12 @@ export type LogPart = { name: string; log: string | undefined; journal: string |
 export async function listLogParts(logPath: string): Promise<LogPart[]> {
   const names = getLogFileNames(logPath);
   const keepIfExists = (file: string) => (existsSync(file) ? file : undefined);
-  const rotated = await names.list().catch((error: NodeJS.ErrnoException) => {
+  const rotated = await names.listRotated().catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
     throw new ColonnadeError('not_found', `there is no folder ${names.dir}`, { cause: error });
   });
   const parts = rotated.map(({ stamp, log, gz, journal }) => ({
-    name: path.basename(names.rotatedAt(stamp)),
+    name: path.basename(names.getRotatedPath(stamp)),
     log: log ?? gz,
     journal,
   }));

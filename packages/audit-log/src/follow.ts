@@ -31,11 +31,11 @@ export async function* followLog(logPath: string, options: FollowOptions): Async
       if (reader === undefined) {
         reader = await openLog(logPath, 0);
       } else {
-        yield* reader.more();
+        yield* reader.readNewLines();
         const stats = await stat(logPath).catch(() => undefined);
         if (stats !== undefined && stats.ino !== reader.inode) {
           // The log was rotated, so lines written since the last read are still in the old file.
-          yield* reader.more();
+          yield* reader.readNewLines();
           await reader.close();
           reader = await openLog(logPath, 0);
           continue;
@@ -80,7 +80,7 @@ type LogReader = {
   inode: number;
   /** The end offset of the last complete line when the file was opened. */
   end: number;
-  more(): AsyncGenerator<string>;
+  readNewLines(): AsyncGenerator<string>;
   close(): Promise<void>;
 };
 
@@ -97,7 +97,7 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
   return {
     inode,
     end,
-    async *more() {
+    async *readNewLines() {
       const { size: currentSize } = await handle.stat();
       // The writer has truncated lines that were not in the journal yet.
       if (currentSize < position) position = currentSize;

@@ -56,7 +56,7 @@ export async function completeLatestTimes(
 ): Promise<string | undefined> {
   const cachedTimes = await readLatestTimes(names);
   const latest: Record<string, number> = {};
-  for (const { gz, log = gz } of await names.list()) {
+  for (const { gz, log = gz } of await names.listRotated()) {
     if (log === undefined) continue;
     const version = await readFileVersion(log);
     if (version in cachedTimes || !signal.aborted)

@@ -40,11 +40,16 @@ async function writeLog(file: string, from: number, to: number, start = CHAIN_ST
 test('pagination returns each event once across blocks, short time budgets, rotation and compression', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
-  const { rotatedAt } = getLogFileNames(log);
-  const head = await writeLog(log, 4000, 6000, await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 0, 4000));
+  const { getRotatedPath } = getLogFileNames(log);
+  const head = await writeLog(
+    log,
+    4000,
+    6000,
+    await writeLog(getRotatedPath('2026-01-01T00-00-00.000'), 0, 4000),
+  );
   let page = await findNewestEvents(log, { pick, limit: 7, budgetMs: 0 });
   const foundIds = [...page.items];
-  const rotated = rotatedAt('2026-01-02T00-00-00.000');
+  const rotated = getRotatedPath('2026-01-02T00-00-00.000');
   await writeFile(`${rotated}.gz`, gzipSync(await readFile(log)));
   await rename(`${log}.chain`, `${rotated}.chain`);
   await rm(log);
@@ -62,9 +67,9 @@ test('pagination returns each event once across blocks, short time budgets, rota
 test('an empty file has its own cursors, even though it starts with the same hash as the next file', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
-  const { rotatedAt } = getLogFileNames(log);
-  const head = await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 1, 3);
-  await writeLog(rotatedAt('2026-01-02T00-00-00.000'), 2, 2, head);
+  const { getRotatedPath } = getLogFileNames(log);
+  const head = await writeLog(getRotatedPath('2026-01-01T00-00-00.000'), 1, 3);
+  await writeLog(getRotatedPath('2026-01-02T00-00-00.000'), 2, 2, head);
   await writeLog(log, 3, 5, head);
   const pages: number[][] = [];
   let after: string | undefined;
@@ -89,7 +94,7 @@ test('a rotation in the middle of a page loses no event', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   const successor = path.join(dir.path, 'successor');
-  const rotated = getLogFileNames(log).rotatedAt('2026-01-01T00-00-00.000');
+  const rotated = getLogFileNames(log).getRotatedPath('2026-01-01T00-00-00.000');
   await writeLog(successor, 2000, 2000, await writeLog(log, 0, 2000));
   let isRotated = false;
   const rotateAndPick = (event: ParsedEvent) => {

@@ -46,7 +46,7 @@ export type NewestEventsSearch<T> = {
   /**
    * Set this only if `pick` ignores all routine events. The search then skips known stretches and remembers new ones.
    */
-  skip?: { isRoutine: (event: ParsedEvent) => boolean; known: StretchCache } | undefined;
+  skip?: { isRoutine: (event: ParsedEvent) => boolean; cache: StretchCache } | undefined;
 };
 
 export type NewestEventsPage<T> = {
@@ -85,7 +85,7 @@ type Block = {
   skipped: RoutineStretch | undefined;
 };
 /** The data that a search keeps for a verified line. */
-type VerifiedLine<T> = { item: T | undefined; at: string; isRoutine: boolean };
+type VerifiedLine<T> = { item: T | undefined; timestamp: string; isRoutine: boolean };
 
 /**
  * Returns one page of a JSON log's events, newest first, reading only as far back as the page needs.
@@ -125,17 +125,17 @@ async function readPage<T>(
     next: `${id}.${offset}`,
     ...(await buildPositionField({ journal, offset })),
   });
-  for await (const { part, start, entries, skipped } of readBlocks(files, pageStart, skip?.known)) {
+  for await (const { part, start, entries, skipped } of readBlocks(files, pageStart, skip?.cache)) {
     const newestNs = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
     if (newestNs > 0n && Number(newestNs / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
     page.oldest = pickEarlierTimestamp(page.oldest, skipped?.oldest ?? '');
     const entriesWithLines = entries.filter(({ record }) => record.kind !== 's');
     const verified = await readVerifiedLines(part.log, entriesWithLines, search);
-    part.stretches?.note(groupRoutineStretches(entries, verified));
+    part.stretches?.record(groupRoutineStretches(entries, verified));
     for (const entry of entriesWithLines.reverse()) {
       const line = verified.get(entry);
       if (line === undefined) page.unverified += 1;
-      else page.oldest = pickEarlierTimestamp(page.oldest, line.at);
+      else page.oldest = pickEarlierTimestamp(page.oldest, line.timestamp);
       if (line?.item !== undefined) page.items.push(line.item);
       if (page.items.length === limit) return stopAt(part, entry.from);
     }
@@ -280,13 +280,13 @@ async function readVerifiedLines<T>(
       continue;
     const parsed = parseAuditEvent(bytes);
     if (!parsed.ok) {
-      verified.set(entry, { item: undefined, at: '', isRoutine: true });
+      verified.set(entry, { item: undefined, timestamp: '', isRoutine: true });
       continue;
     }
     const isRoutine = skip?.isRoutine(parsed.event) === true;
     verified.set(entry, {
       item: isRoutine ? undefined : pick(parsed.event),
-      at: getEventTimestamp(parsed.event),
+      timestamp: getEventTimestamp(parsed.event),
       isRoutine,
     });
   }
@@ -305,7 +305,13 @@ function groupRoutineStretches(
     const { record, from, to, before } = entry;
     const line = verified.get(entry);
     if (record.kind === 's' || line?.isRoutine)
-      appendStretch(stretches, { from, to, headBefore: before.head, last: record, oldest: line?.at ?? '' });
+      appendStretch(stretches, {
+        from,
+        to,
+        headBefore: before.head,
+        last: record,
+        oldest: line?.timestamp ?? '',
+      });
   }
   return stretches;
 }

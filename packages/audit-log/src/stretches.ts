@@ -102,7 +102,7 @@ function insertStretch(
 export type FileStretches = {
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<RoutineStretch | undefined>;
-  note(newStretches: readonly RoutineStretch[]): void;
+  record(newStretches: readonly RoutineStretch[]): void;
 };
 
 type Files = { log: string; journal: string };
@@ -125,7 +125,7 @@ export async function openStretches(cache: StretchCache, files: Files): Promise<
       cache.set(file, stretches);
       return undefined;
     },
-    note: (newStretches) => recordStretches(cache, file, newStretches),
+    record: (newStretches) => recordStretches(cache, file, newStretches),
   };
 }
 

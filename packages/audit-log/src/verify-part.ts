@@ -15,24 +15,24 @@ import type { ChainPoint, ChainViolation, LogVerification } from './verification
 /** The state of a verification walk across the files of a log. */
 export type VerificationWalk = {
   /** Where the previous file ended. */
-  before: ChainPoint | undefined;
+  previousEnd: ChainPoint | undefined;
   /** The start of the first file whose log exists. */
-  opened: (ChainPoint & { file: string }) | undefined;
+  logStart: (ChainPoint & { file: string }) | undefined;
   /** The first file whose log is missing, if no existing log precedes it. */
-  gone: { file: string; line: number; seq: number } | undefined;
+  firstMissing: { file: string; line: number; seq: number } | undefined;
   /** The chain heads named by removal records. The remaining log may legitimately begin at any of them. */
   removals: Set<string>;
-  check: AnchorCheck;
+  anchorCheck: AnchorCheck;
 };
 
 /** The walk's progress within one file. */
 type PartProgress = {
-  place: ChainPoint;
+  point: ChainPoint;
   /**
    * The number of lines checked so far. `end` and `journalEnd` are the matching byte offsets in the log and the
    * journal.
    */
-  number: number;
+  lineNumber: number;
   end: number;
   journalEnd: number;
   last: JournalRecord | undefined;
@@ -56,39 +56,40 @@ export async function verifyPart(
   walk: VerificationWalk,
   result: LogVerification,
 ): Promise<ChainPoint | undefined> {
-  const { before } = walk;
+  const { previousEnd } = walk;
   const fail = (what: ChainViolation['what'], line: number, seq: number, detail?: string): undefined => {
     result.fault = { file: part.name, line, seq, what, ...(detail === undefined ? {} : { detail }) };
   };
-  if (part.journal === undefined) return (await needsJournal(part)) ? fail('file_unvouched', 0, 0) : before;
+  if (part.journal === undefined)
+    return (await needsJournal(part)) ? fail('file_unvouched', 0, 0) : previousEnd;
   const first = (await readRawLines(part.journal).next()).value as RawLine | undefined;
   const header = tryParseHeader(first);
   if (first === undefined || header === undefined) return fail('journal_broken', 0, 0);
-  const violation = checkHeaderContinuity(before, header);
+  const violation = checkHeaderContinuity(previousEnd, header);
   if (violation !== undefined) return fail(violation, 0, header.seq);
   const { head, seq, stream, stored_at_ns } = header;
   const point: ChainPoint = { head, seq, stream, storedAtNs: BigInt(stored_at_ns) };
-  walk.check.pass(point, { file: part.name, line: 0 }, true);
+  walk.anchorCheck.compare(point, { file: part.name, line: 0 }, true);
   if (part.log === undefined) result.withoutLog.push(part.name);
-  else walk.opened ??= { ...point, file: part.name };
+  else walk.logStart ??= { ...point, file: part.name };
   const progress: PartProgress = {
-    place: point,
-    number: 0,
+    point,
+    lineNumber: 0,
     end: 0,
     journalEnd: first.bytes.length + 1,
     last: undefined,
   };
   for (let polls = 0, initialSize: number | undefined; ; polls += 1) {
     const violationKind = await walkRecords(
-      { ...part, journal: part.journal, growing: isActive },
+      { ...part, journal: part.journal, isActive },
       header,
       progress,
       walk,
       result,
     );
-    if (violationKind !== undefined) return fail(violationKind, progress.number, progress.place.seq);
+    if (violationKind !== undefined) return fail(violationKind, progress.lineNumber, progress.point.seq);
     const size = isActive && part.log !== undefined ? (await stat(part.log)).size : progress.end;
-    if (size < progress.end) return fail('line_missing', progress.number, progress.place.seq);
+    if (size < progress.end) return fail('line_missing', progress.lineNumber, progress.point.seq);
     // Everything that was in the log on the first pass now has a journal record or has been truncated.
     if ((size === progress.end || progress.end >= (initialSize ?? size + 1)) && progress.last?.kind !== 'p')
       break;
@@ -96,17 +97,17 @@ export async function verifyPart(
     if (polls === MAX_POLLS)
       return fail(
         'line_added',
-        progress.number + 1,
-        progress.place.seq,
+        progress.lineNumber + 1,
+        progress.point.seq,
         'the journal has no record of it yet',
       );
     await sleep(POLL_MS);
   }
   // An empty file has no record to report a change of numbering, so the next file must report it.
-  return progress.last === undefined ? (before ?? progress.place) : progress.place;
+  return progress.last === undefined ? (previousEnd ?? progress.point) : progress.point;
 }
 
-type WalkedPart = LogPart & { journal: string; growing: boolean };
+type WalkedPart = LogPart & { journal: string; isActive: boolean };
 
 /**
  * Continues the walk to the end of the journal.
@@ -126,15 +127,15 @@ async function walkRecords(
       const { bytes, ended } = next.value;
       const record = ended ? parseRecord(bytes.toString('latin1')) : undefined;
       if (record === undefined) {
-        if (part.growing && (await records.next()).done === true) return undefined;
+        if (part.isActive && (await records.next()).done === true) return undefined;
         return 'journal_broken';
       }
       const violationKind = await verifyRecord(part, record, lines, header, progress, walk, result);
       if (violationKind !== undefined) return violationKind;
       progress.journalEnd += bytes.length + 1;
     }
-    if (part.growing || (await lines?.next())?.done !== false) return undefined;
-    progress.number += 1;
+    if (part.isActive || (await lines?.next())?.done !== false) return undefined;
+    progress.lineNumber += 1;
     return 'line_added';
   } finally {
     await lines?.return(undefined);
@@ -151,37 +152,37 @@ async function verifyRecord(
   walk: VerificationWalk,
   result: LogVerification,
 ): Promise<ChainViolation['what'] | undefined> {
-  const { place, last } = progress;
-  const previousSeq = place.seq;
+  const { point, last } = progress;
+  const previousSeq = point.seq;
   const isFirstRecord = last === undefined;
-  if (record.kind !== 's') progress.number += 1;
-  progress.place = { ...place, seq: record.seq };
-  const { what, line } = await checkNextLine(lines, record, place.head, progress.end);
+  if (record.kind !== 's') progress.lineNumber += 1;
+  progress.point = { ...point, seq: record.seq };
+  const { what, line } = await checkNextLine(lines, record, point.head, progress.end);
   if (what !== undefined) return what;
   if (record.kind !== 's' && line === undefined && !acceptMissingLog(part, progress, walk))
     return 'file_missing';
   if (line !== undefined) result.lines += 1;
-  const numberingViolation = isFirstRecord ? checkFirstRecord(walk.before, header, record) : undefined;
+  const numberingViolation = isFirstRecord ? checkFirstRecord(walk.previousEnd, header, record) : undefined;
   if (numberingViolation !== undefined) return numberingViolation;
   const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
   if (!followsPrevious(previousSeq, last, record, text)) return 'sequence_jump';
   const skipsSequences = record.kind === 'g' && record.seq > previousSeq;
-  if (skipsSequences) walk.check.leaps(place, record.seq);
+  if (skipsSequences) walk.anchorCheck.recordGap(point, record.seq);
   const keptFrom = text === undefined ? undefined : parseRemovalHead(text);
   if (keptFrom !== undefined) walk.removals.add(keptFrom);
   if (isFirstRecord && isOpeningGap(header, record)) {
-    walk.check.beginsAfter(place);
-    if (text !== undefined && place.seq > 0)
+    walk.anchorCheck.recordStart(point);
+    if (text !== undefined && point.seq > 0)
       result.earlier = text.includes('file_gone') ? 'deleted' : 'elsewhere';
   }
   progress.last = record;
   progress.end = record.end;
-  progress.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
+  progress.point = { ...point, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
   // A file's opening record or a gap record may share its sequence number with an earlier record, so an anchor with
   // that number need not match here.
-  const location = { file: part.name, line: progress.number };
+  const location = { file: part.name, line: progress.lineNumber };
   if (record.kind !== 'p')
-    walk.check.pass(progress.place, location, skipsSequences || record.seq === header.seq);
+    walk.anchorCheck.compare(progress.point, location, skipsSequences || record.seq === header.seq);
   return undefined;
 }
 
@@ -190,12 +191,12 @@ async function verifyRecord(
  * checks that the sink recorded the removal.
  */
 function acceptMissingLog(
-  { name, growing }: WalkedPart,
-  { number, place }: PartProgress,
+  { name, isActive }: WalkedPart,
+  { lineNumber, point }: PartProgress,
   walk: VerificationWalk,
 ): boolean {
-  if (walk.opened !== undefined || growing) return false;
-  walk.gone ??= { file: name, line: number, seq: place.seq };
+  if (walk.logStart !== undefined || isActive) return false;
+  walk.firstMissing ??= { file: name, line: lineNumber, seq: point.seq };
   return true;
 }
 

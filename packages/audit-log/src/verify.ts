@@ -37,11 +37,11 @@ async function walkParts(
 ): Promise<LogVerification> {
   const anchorCheck = createAnchorCheck(anchors);
   const walk: VerificationWalk = {
-    before: undefined,
-    opened: undefined,
-    gone: undefined,
+    previousEnd: undefined,
+    logStart: undefined,
+    firstMissing: undefined,
     removals: new Set(),
-    check: anchorCheck,
+    anchorCheck,
   };
   const result: LogVerification = {
     lines: 0,
@@ -54,28 +54,29 @@ async function walkParts(
   };
   for (const part of parts) {
     try {
-      walk.before = await verifyPart(part, part === parts.at(-1), walk, result);
+      walk.previousEnd = await verifyPart(part, part === parts.at(-1), walk, result);
     } catch (error) {
       if (!isUnreadableFileError(error)) throw error;
-      result.fault = { file: part.name, line: 0, seq: walk.before?.seq ?? 0, what: 'file_unreadable' };
+      result.fault = { file: part.name, line: 0, seq: walk.previousEnd?.seq ?? 0, what: 'file_unreadable' };
     }
     if (result.fault !== undefined) break;
   }
-  result.begins = toLogPoint(walk.opened);
-  result.ends = toLogPoint(walk.before);
-  result.fault ??= checkLogStart(walk) ?? anchorCheck.judge(logPath, walk, result);
-  result.anchors = anchorCheck.met();
-  result.olderAnchors = anchorCheck.passedOver();
+  result.begins = toLogPoint(walk.logStart);
+  result.ends = toLogPoint(walk.previousEnd);
+  result.fault ??= checkLogStart(walk) ?? anchorCheck.findViolation(logPath, walk, result);
+  result.anchors = anchorCheck.countMatched();
+  result.olderAnchors = anchorCheck.countPredating();
   return result;
 }
 
 /** Checks that the sink itself removed the missing oldest files, and recorded that in the files that are kept. */
-function checkLogStart({ opened, gone, removals }: VerificationWalk): ChainViolation | undefined {
-  if (opened !== undefined && (opened.head === CHAIN_START || removals.has(opened.head))) return undefined;
-  if (gone !== undefined) return { ...gone, what: 'file_missing' };
-  if (opened === undefined) return undefined;
+function checkLogStart({ logStart, firstMissing, removals }: VerificationWalk): ChainViolation | undefined {
+  if (logStart !== undefined && (logStart.head === CHAIN_START || removals.has(logStart.head)))
+    return undefined;
+  if (firstMissing !== undefined) return { ...firstMissing, what: 'file_missing' };
+  if (logStart === undefined) return undefined;
   const detail = 'earlier records are missing, and audit-sink did not record their removal';
-  return { file: opened.file, line: 0, seq: opened.seq, what: 'beginning_missing', detail };
+  return { file: logStart.file, line: 0, seq: logStart.seq, what: 'beginning_missing', detail };
 }
 
 function toLogPoint(point: ChainPoint | undefined): LogPoint | undefined {

@@ -10,7 +10,7 @@ export type WebhookTarget = {
   url: URL;
   proxyUrl?: string;
   /** Set if credentials will be sent without TLS, which a kube-apiserver never does. */
-  isInClear?: true;
+  hasCleartextCredentials?: true;
   /** Absent for `http://`. */
   tls?: TlsMaterial;
   /**
@@ -87,7 +87,9 @@ export function readKubeconfig(file: string): WebhookTarget {
   const proxyUrl = cluster['proxy-url'];
   const target = { url, authorization, ...(proxyUrl && { proxyUrl }) };
   if (tls === undefined)
-    return user.token || user.tokenFile || user.username ? { ...target, isInClear: true } : target;
+    return user.token || user.tokenFile || user.username
+      ? { ...target, hasCleartextCredentials: true }
+      : target;
   if (user.tokenFile && user.username) throw configError(CONFLICTING_CREDENTIALS);
   try {
     authorization();

@@ -11,7 +11,7 @@ export type ReloadingWebhookClient = Disposable & {
   /** @param signal aborts the request, although the webhook may already have received it */
   post(body: Uint8Array, signal?: AbortSignal): Promise<WebhookResponse>;
   /** Whether the file had credentials for a URL without TLS when it was first read. */
-  isInClear: boolean;
+  hasCleartextCredentials: boolean;
 };
 
 /** As in the Kubernetes client, the timeout covers the whole request, including the response. */
@@ -44,7 +44,7 @@ export function createReloadingWebhookClient(
     client = connect();
   };
   return {
-    isInClear: target.isInClear === true,
+    hasCleartextCredentials: target.hasCleartextCredentials === true,
     post(body, signal) {
       reload();
       return client.post(body, TIMEOUT_MS, signal);

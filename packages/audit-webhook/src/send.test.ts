@@ -22,7 +22,7 @@ function connect(receive: Receiver) {
     },
     throttle: { accept: async () => {} },
     initialBackoffMs: 0,
-    onAnswer() {},
+    onResponse() {},
     onSuccess() {},
     onFailure({ message }, attempt) {
       failures.push(message);

@@ -23,7 +23,7 @@ export type SendOptions = {
   initialBackoffMs: number;
   /** Set if the caller can send a rejected event again, so that many rejections in a row need not count as an outage. */
   trustsEmptyList?: true;
-  onAnswer: (status: string) => void;
+  onResponse: (status: string) => void;
   onFailure: (error: ColonnadeError, attempt: number) => void;
   onSuccess: () => void;
 };
@@ -141,7 +141,7 @@ async function postOnce(
   const response = await options
     .post(buildEventListBody(items))
     .catch((error: unknown) => toColonnadeError(error));
-  options.onAnswer(response instanceof ColonnadeError ? 'none' : String(response.status));
+  options.onResponse(response instanceof ColonnadeError ? 'none' : String(response.status));
   if (response instanceof ColonnadeError) return { error: response };
   const { status, retryAfterMs } = response;
   if ((status >= 200 && status < 300) || REJECTION_STATUSES.has(status)) return { status };

@@ -89,7 +89,7 @@ describe('a kubeconfig file', { skip }, () => {
 
   test('is flagged if it has credentials without TLS', async () => {
     const hasCleartextCredentials = async (server: string, user: Record<string, string>) =>
-      readKubeconfig(await writeKubeconfig(dir.path, { server }, user)).isInClear;
+      readKubeconfig(await writeKubeconfig(dir.path, { server }, user)).hasCleartextCredentials;
     assert.equal(await hasCleartextCredentials('http://127.0.0.1:1', { token: 't' }), true);
     assert.equal(await hasCleartextCredentials('http://127.0.0.1:1', {}), undefined);
     assert.equal(await hasCleartextCredentials(url, { token: 't' }), undefined);

@@ -42,7 +42,7 @@ export type OpenAuditorOptions = {
 };
 
 /** A service's auditor, set up with its name, its policy file and the shared metrics. */
-export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: AuditTelemetry };
+export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; auditTelemetry: AuditTelemetry };
 
 /** @throws ColonnadeError `misconfigured` if the policy file is missing or invalid */
 export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
@@ -51,12 +51,12 @@ export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
   const policy = openPolicySource({
     file: config.auditPolicyFile,
     strict: config.auditStrictPolicy,
-    watch: auditTelemetry,
+    telemetry: auditTelemetry,
     flows: metrics,
   });
   return {
-    auditor: createAuditor({ bus, service, policy, watch: auditTelemetry }),
-    watch: auditTelemetry,
+    auditor: createAuditor({ bus, service, policy, telemetry: auditTelemetry }),
+    auditTelemetry,
     [Symbol.asyncDispose]: () => policy[Symbol.asyncDispose](),
   };
 }

@@ -24,7 +24,7 @@ let exported: Readable | undefined;
 
 before(async () => {
   bus = await startRealBus();
-  api = await bus.as('pillar-api');
+  api = await bus.connectAs('pillar-api');
 });
 after(() => bus[Symbol.asyncDispose]());
 beforeEach(() => {
@@ -81,7 +81,7 @@ describe('while the stream cannot store records', () => {
       [lateRecord.stage, lateRecord.responseStatus?.code, lateRecord.auditID],
       ['ResponseComplete', 500, 'refused'],
     );
-    assert.equal(app.told.filter(({ what }) => what === 'rejected').length, 1);
+    assert.equal(app.calls.filter(({ method }) => method === 'rejected').length, 1);
   });
 
   test('blocking mode continues, and stores the missing records later', async () => {
@@ -173,7 +173,7 @@ test('a policy of None still records both stages of a reveal at Metadata', async
 
 test('a write is refused immediately while NATS is down, and accepted once it is back', async () => {
   await using isolatedBus = await startRealBus();
-  const client = await isolatedBus.as('pillar-api');
+  const client = await isolatedBus.connectAs('pillar-api');
   let published = 0;
   const countingBus: Pick<Bus, 'publishDurable' | 'isConnected'> = {
     isConnected: () => client.isConnected(),

@@ -31,7 +31,7 @@ const stream = { current: new PassThrough() };
 
 before(async () => {
   bus = await startRealBus();
-  api = await bus.as('pillar-api');
+  api = await bus.connectAs('pillar-api');
 });
 after(() => bus[Symbol.asyncDispose]());
 beforeEach(async () => {
@@ -189,7 +189,11 @@ describe('a request', () => {
         rename(`${file}.new`, file),
       );
     await write('- level: Metadata');
-    await using policy = openPolicySource({ file, strict: true, watch: createRecordingTelemetry().watch });
+    await using policy = openPolicySource({
+      file,
+      strict: true,
+      telemetry: createRecordingTelemetry().telemetry,
+    });
     await using app = await startTestApp({ mode: 'blocking', policy });
     const policies = ['- level: None', '- level: Metadata\n  omitStages: [Panic]'];
     for (let i = 0; i < 40; i += 1) {

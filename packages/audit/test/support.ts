@@ -28,10 +28,10 @@ import {
   type PolicyEvaluator,
 } from '../src/index.ts';
 
-export type TelemetryCall = { what: keyof AuditTelemetry; fields: object };
+export type TelemetryCall = { method: keyof AuditTelemetry; fields: object };
 
 /** Returns a watch that records every call. */
-export function createRecordingTelemetry(): { watch: AuditTelemetry; told: TelemetryCall[] } {
+export function createRecordingTelemetry(): { telemetry: AuditTelemetry; calls: TelemetryCall[] } {
   const calls: TelemetryCall[] = [];
   const names = [
     'stored',
@@ -46,10 +46,10 @@ export function createRecordingTelemetry(): { watch: AuditTelemetry; told: Telem
   const telemetry = Object.fromEntries(
     names.map((method) => [
       method,
-      (fields: object) => void calls.push({ what: method as keyof AuditTelemetry, fields }),
+      (fields: object) => void calls.push({ method: method as keyof AuditTelemetry, fields }),
     ]),
   );
-  return { watch: telemetry as unknown as AuditTelemetry, told: calls };
+  return { telemetry: telemetry as unknown as AuditTelemetry, calls };
 }
 
 /** Returns every stored record, in stream order. */
@@ -58,7 +58,7 @@ export async function readRecords(bus: RealBus): Promise<AuditEvent[]> {
 }
 
 export async function readMessages(bus: RealBus): Promise<Uint8Array[]> {
-  const connection = await bus.witness();
+  const connection = await bus.connectObserver();
   const info = await connection.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
   const messages: Uint8Array[] = [];
@@ -75,13 +75,13 @@ export async function readMessages(bus: RealBus): Promise<Uint8Array[]> {
 
 /** Deletes the stream, so that the server is reachable but stores nothing. */
 export async function removeStream(bus: RealBus): Promise<void> {
-  const connection = await bus.witness();
+  const connection = await bus.connectObserver();
   await connection.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
   await connection.close();
 }
 
 export async function restoreStream(bus: RealBus): Promise<void> {
-  const provisioner = await bus.as('provisioner');
+  const provisioner = await bus.connectAs('provisioner');
   const size = 16 * 1024 * 1024;
   await provisioner.provisionStreams({ maxEventsBytes: size, maxAuditBytes: size, replicas: 1 });
 }
@@ -97,7 +97,7 @@ export function compileTestPolicy(...rules: string[]): PolicyEvaluator {
   return compilePolicy(loadPolicy(text, { strict: true }).policy);
 }
 
-export type TestApp = AsyncDisposable & { url: string; told: TelemetryCall[]; plugin: AuditPlugin };
+export type TestApp = AsyncDisposable & { url: string; calls: TelemetryCall[]; plugin: AuditPlugin };
 
 export type TestAppOptions = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
@@ -109,15 +109,15 @@ export type TestAppOptions = {
 
 /** Starts a real Fastify server with the plugin, problem-document errors and a strict JSON parser. */
 export async function startApp(options: TestAppOptions): Promise<TestApp> {
-  const { watch, told } = createRecordingTelemetry();
+  const { telemetry, calls } = createRecordingTelemetry();
   const policy = options.policy ?? compilePolicy(DEFAULT_POLICY);
   const plugin = createAuditPlugin({
-    auditor: createAuditor({ bus: options.bus, service: 'pillar-api', policy, watch }),
-    watch,
+    auditor: createAuditor({ bus: options.bus, service: 'pillar-api', policy, telemetry }),
+    telemetry,
     mode: options.mode,
-    userOf: (request) => ({ username: String(request.headers['x-user'] ?? 'alice'), groups: ['admin'] }),
-    bodyOf: ({ body }) => (body instanceof Readable ? undefined : (body as Value | undefined)),
-    outcomeOf: (request) => ({ reason: request.headers['x-reason'] as string }),
+    getUser: (request) => ({ username: String(request.headers['x-user'] ?? 'alice'), groups: ['admin'] }),
+    getBody: ({ body }) => (body instanceof Readable ? undefined : (body as Value | undefined)),
+    getOutcome: (request) => ({ reason: request.headers['x-reason'] as string }),
     isUnrecorded: (_, reply) => reply.statusCode === 429,
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
@@ -148,7 +148,7 @@ export async function startApp(options: TestAppOptions): Promise<TestApp> {
   const url = await app.listen({ host: '127.0.0.1', port: 0 });
   return {
     url,
-    told,
+    calls,
     plugin,
     async [Symbol.asyncDispose]() {
       await app.close();

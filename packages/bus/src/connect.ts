@@ -27,7 +27,7 @@ export type BusOptions = {
   /** The host name to report in the vitals. Defaults to the system's host name. */
   hostName?: string | undefined;
   /** The connection timeout for each server. */
-  limitMs?: number;
+  timeoutMs?: number;
   logger: BusLogger;
   /** The process's flows. The bus adds one for each consumer, and includes them all in the vitals. */
   flows?: Flows | undefined;
@@ -53,7 +53,8 @@ const LONG_CREDENTIALS_CHARS = 3800;
  */
 export async function openConnection(options: BusOptions): Promise<NatsConnection> {
   const servers = options.servers.split(',').map((server) => server.trim());
-  const { limitMs: timeout = servers.length > 1 ? CLUSTER_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS } = options;
+  const { timeoutMs: timeout = servers.length > 1 ? CLUSTER_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS } =
+    options;
   const isLocal = servers.length === 1 && servers.every(isOnThisHost);
   const authenticator = createAuthenticator(options.nkeySeed);
   const tls = buildTlsOptions(servers, options);
@@ -151,7 +152,7 @@ function isOnThisHost(server: string): boolean {
 type ConnectionWatch = {
   isConnected(): boolean;
   /** Marks the upcoming close as intentional. */
-  expectEnd(): void;
+  expectClose(): void;
 };
 
 /** Logs status changes and tracks whether the connection is up. Calls `onClosed` if it closes unexpectedly. */
@@ -189,7 +190,7 @@ export function watchConnection(
   })();
   return {
     isConnected: () => connected && !connection.isClosed(),
-    expectEnd() {
+    expectClose() {
       isCloseExpected = true;
     },
   };

@@ -15,7 +15,7 @@ export type MessageTask = {
   finish?(): Promise<void>;
 };
 
-export type WindowOptions = Pick<LaneOptions, 'atOnce'> &
+export type WindowOptions = Pick<LaneOptions, 'getConcurrency'> &
   Pick<ConsumeOptions, 'onFailure'> & {
     /** Returns a task for each message, in the same order. */
     plan(batch: readonly Delivery[]): Promise<readonly MessageTask[]>;
@@ -39,18 +39,18 @@ export async function consumeWindow(
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
-    flow?.failed(error, BACKOFF.maxMs, tookMs);
+    flow?.recordFailure(error, BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), attempt);
     return computeBackoffMs(attempt, BACKOFF);
   };
-  const lanes = createLanes({ atOnce: options.atOnce, onFailure }, signal);
-  const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recovered() });
+  const lanes = createLanes({ getConcurrency: options.getConcurrency, onFailure }, signal);
+  const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recordRecovery() });
   /** Messages stay here until they are planned, so that a failure loses none. */
   const batch: Delivery[] = [];
   let [isFirst, failures] = [true, 0];
   while (!signal.aborted) {
     try {
-      const maxMessages = await window.untilRoom(consumer.maxAckPending);
+      const maxMessages = await window.waitForCapacity(consumer.maxAckPending);
       if (batch.length === 0)
         batch.push(
           ...(await reader.pull({ ...PULL_DEFAULTS, maxMessages, spacingMs: options.spacingMs() }, signal)),
@@ -66,7 +66,7 @@ export async function consumeWindow(
       await pause(onFailure(error, failures), signal);
     }
   }
-  await window.untilRoom(1);
+  await window.waitForCapacity(1);
 }
 
 /**
@@ -101,10 +101,10 @@ function createWindow(
     if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run))) return;
     try {
       await finish?.();
-      reader.answer([delivery], ACK);
+      reader.reply([delivery], ACK);
       onDone();
     } catch (error) {
-      reader.answer([delivery], buildNakBody(onFailure(error, delivery.tries)));
+      reader.reply([delivery], buildNakBody(onFailure(error, delivery.tries)));
     }
   };
   return {
@@ -121,7 +121,7 @@ function createWindow(
         });
     },
     /** Waits until fewer than `size` messages are open, and returns the difference. */
-    async untilRoom(size: number): Promise<number> {
+    async waitForCapacity(size: number): Promise<number> {
       while (inFlight.size >= size) {
         const capacityFreed = Promise.withResolvers<void>();
         notifyCapacity = capacityFreed.resolve;

@@ -73,7 +73,7 @@ export async function consume(
   let failures = 0;
   const reportAndBackOff = async (error: unknown, tookMs?: number) => {
     failures += 1;
-    flow?.failed(error, BACKOFF.maxMs, tookMs);
+    flow?.recordFailure(error, BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), failures);
     await pause(computeBackoffMs(failures, BACKOFF), signal);
   };
@@ -99,7 +99,7 @@ export async function consume(
     if (failure !== undefined) await reportAndBackOff(failure, performance.now() - startMs);
     else if (batch.length > 0) {
       failures = 0;
-      if (done.length > 0) flow?.recovered();
+      if (done.length > 0) flow?.recordRecovery();
     }
   }
   await confirmation;
@@ -141,13 +141,13 @@ async function handleBatch(
       done.push(delivery);
     } else if (verdict.kind === 'poison') {
       // With cumulative acknowledgements, a later one covers this message too.
-      if (consumer.ack === 'explicit') reader.answer([delivery], TERM);
+      if (consumer.ack === 'explicit') reader.reply([delivery], TERM);
       else done.push(delivery);
     } else {
       if (verdict.kind === 'retry') firstError ??= verdict.error;
       const delayMs =
         verdict.kind === 'later' ? verdict.delayMs : computeBackoffMs(failures + delivery.tries, BACKOFF);
-      reader.answer([delivery], buildNakBody(delayMs));
+      reader.reply([delivery], buildNakBody(delayMs));
       if (consumer.ack === 'all') blocked = verdict;
     }
   }
@@ -181,9 +181,9 @@ async function acknowledge(
   const last = done.at(-1);
   if (last === undefined) return;
   if (consumer.ack === 'all') reader.release(done.slice(0, -1));
-  else reader.answer(done.slice(0, -1), ACK);
-  if (confirm) await reader.answerAndWait(last, ACK);
-  else reader.answer([last], ACK);
+  else reader.reply(done.slice(0, -1), ACK);
+  if (confirm) await reader.replyAndWait(last, ACK);
+  else reader.reply([last], ACK);
 }
 
 export function buildNakBody(delayMs: number): Uint8Array {

@@ -96,26 +96,26 @@ export type StoredDeadLetter = {
 /** Gives an operator read-only access to services, streams, consumers, audit anchors and dead letters. */
 export type Inspector = AsyncDisposable & {
   /** Lists the services that answer within `waitMs`, which defaults to one second. */
-  services(waitMs?: number): Promise<ServiceInstance[]>;
+  listServices(waitMs?: number): Promise<ServiceInstance[]>;
   /** Lists the streams, and names those that NATS has stopped writing to. Takes one second. */
-  storage(): Promise<{ streams: StreamStatus[]; unstored: string[] }>;
+  readStorage(): Promise<{ streams: StreamStatus[]; unstored: string[] }>;
   /** Lists the expected streams that exist. */
-  streams(): Promise<StreamStatus[]>;
-  consumers(): Promise<ConsumerLag[]>;
+  listStreams(): Promise<StreamStatus[]>;
+  listConsumers(): Promise<ConsumerLag[]>;
   /** Takes the snapshot that the health checks judge. */
   survey(): Promise<BusSurvey>;
-  anchors(): Promise<AuditAnchor[]>;
+  readAnchors(): Promise<AuditAnchor[]>;
   /**
    * Calls an endpoint that the operator has access to.
    * @throws ColonnadeError, like `Bus.request`
    */
-  ask<Req extends z.ZodType, Res extends z.ZodType>(
+  request<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
     call: CallContext,
   ): Promise<z.output<Res>>;
   /** Yields rejected audit records or rejected service events, oldest first. */
-  deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
+  readDeadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
 
 /** A service that takes longer than this to answer is not listed. */
@@ -131,25 +131,26 @@ const MAX_POLLS = 10;
 const POLL_INTERVAL_MS = 80;
 
 /**
- * Connects as `operator`. Someone is waiting for the result, so `limitMs` defaults to just five seconds.
+ * Connects as `operator`. Someone is waiting for the result, so `timeoutMs` defaults to just five seconds.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function connectInspector(options: Omit<BusOptions, 'user'>): Promise<Inspector> {
-  const { limitMs = CONNECT_TIMEOUT_MS } = options;
-  const connection = await openConnection({ ...options, limitMs, user: 'operator' });
+  const { timeoutMs = CONNECT_TIMEOUT_MS } = options;
+  const connection = await openConnection({ ...options, timeoutMs, user: 'operator' });
   return {
-    services: (waitMs) => listServices(connection, waitMs),
-    async storage() {
+    listServices: (waitMs) => listServices(connection, waitMs),
+    async readStorage() {
       const vitals = await collectVitals(connection, WAIT_MS);
-      const streams = await listStreams(connection, limitMs);
+      const streams = await listStreams(connection, timeoutMs);
       return { streams, unstored: findStalledStreams(streams, vitals) };
     },
-    streams: () => listStreams(connection, limitMs),
-    consumers: () => listConsumers(connection, limitMs),
+    listStreams: () => listStreams(connection, timeoutMs),
+    listConsumers: () => listConsumers(connection, timeoutMs),
     survey: () => surveyBus(connection),
-    anchors: () => readAnchors(connection),
-    ask: (endpoint, message, call) => callEndpoint(connection, endpoint, message, call, createReplyKeys()),
-    deadLetters: (stream) => readDeadLetters(connection, stream),
+    readAnchors: () => readAnchors(connection),
+    request: (endpoint, message, call) =>
+      callEndpoint(connection, endpoint, message, call, createReplyKeys()),
+    readDeadLetters: (stream) => readDeadLetters(connection, stream),
     [Symbol.asyncDispose]: () => connection.close(),
   };
 }

@@ -2,7 +2,7 @@ import { pause } from '@colonnade/service-kit/scheduling';
 
 export type LaneOptions = {
   /** Returns how many lanes may be running now. */
-  atOnce(): number;
+  getConcurrency(): number;
   /** Reports a failed attempt, and returns the milliseconds until the next one. */
   onFailure(error: unknown, attempt: number, tookMs: number): number;
 };
@@ -18,7 +18,7 @@ export type Lanes = {
 type Entry = { lane: string; work(): Promise<void>; attempt: number; settle(hasRun: boolean): void };
 
 /** Runs lanes concurrently, oldest work first. A lane that waits for a retry leaves its slot to the others. */
-export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSignal): Lanes {
+export function createLanes({ getConcurrency, onFailure }: LaneOptions, signal: AbortSignal): Lanes {
   const entries = new Set<Entry>();
   const busy = new Set<string>();
   let running = 0;
@@ -43,7 +43,7 @@ export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSig
     advance();
   };
   const advance = (): void => {
-    const limit = atOnce();
+    const limit = getConcurrency();
     for (const entry of entries) {
       if (busy.has(entry.lane)) continue;
       if (signal.aborted) remove(entry, false);

@@ -16,7 +16,7 @@ export type NatsConfigOptions = {
   /** Public key of each user's nkey (`U…`), or `$NAME` for a variable that an included file sets. */
   publicKeys: Readonly<Record<BusUser, string>>;
   /** Users in addition to the standard ones. */
-  moreUsers?: readonly NatsUser[];
+  extraUsers?: readonly NatsUser[];
   /** A user of the system account. Without one, nobody can use that account. */
   systemUser?: NatsUser;
   /** Sets `sync_interval: always`, so that an acknowledged message survives a power failure on a single server. */
@@ -41,7 +41,7 @@ export function renderNatsConfig(options: NatsConfigOptions): string {
     publicKey: options.publicKeys[name],
     rights: getBusPermissions(name),
   }));
-  const users = [...standardUsers, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
+  const users = [...standardUsers, ...(options.extraUsers ?? [])].map(renderUser).join('\n');
   return `# Generated from packages/contracts/src/bus/permissions.ts.
 ${options.include === undefined ? '' : `include ${quote(options.include)}\n`}host: ${quote(options.host)}
 port: ${options.port}

@@ -161,14 +161,16 @@ function planStreamStep(desired: DesiredStream, present: ExistingStreams, settin
         manager.streams.add({ retention: RetentionPolicy.Limits, ...desired } as StreamConfig),
     };
   }
-  const changes = listDifferences(name, existing, desired).map(({ field, text, isLess }): StreamChange => {
-    if (!isLess) return { text };
-    if (field === 'num_replicas') return { text, removedBy: 'replicas' };
-    if (field !== 'max_bytes') return { text };
-    if (name === SERVICE_EVENTS_STREAM && settings.maxServiceEventsBytes !== undefined)
-      return { text, removedBy: 'maxServiceEventsBytes' };
-    return { text, removedBy: name.startsWith(AUDIT_STREAM) ? 'maxAuditBytes' : 'maxEventsBytes' };
-  });
+  const changes = listDifferences(name, existing, desired).map(
+    ({ field, text, isDecrease }): StreamChange => {
+      if (!isDecrease) return { text };
+      if (field === 'num_replicas') return { text, removedBy: 'replicas' };
+      if (field !== 'max_bytes') return { text };
+      if (name === SERVICE_EVENTS_STREAM && settings.maxServiceEventsBytes !== undefined)
+        return { text, removedBy: 'maxServiceEventsBytes' };
+      return { text, removedBy: name.startsWith(AUDIT_STREAM) ? 'maxAuditBytes' : 'maxEventsBytes' };
+    },
+  );
   return { changes, run: (manager) => manager.streams.update(name, desired) };
 }
 
@@ -214,7 +216,7 @@ function planRemovalStep(
   };
 }
 
-type Difference = { field: string; text: string; isLess: boolean };
+type Difference = { field: string; text: string; isDecrease: boolean };
 
 /** Lists the fields of `desired` that differ from the current values. The server omits fields that are 0 or false. */
 function listDifferences(name: string, existing: object, desired: object): readonly Difference[] {
@@ -223,6 +225,6 @@ function listDifferences(name: string, existing: object, desired: object): reado
     const current = currentValues.get(field);
     if (isDeepStrictEqual(current || undefined, next || undefined)) return [];
     const text = `${name}: ${field} ${JSON.stringify(current)} -> ${JSON.stringify(next)}`;
-    return [{ field, text, isLess: Number(next) < Number(current) }];
+    return [{ field, text, isDecrease: Number(next) < Number(current) }];
   });
 }

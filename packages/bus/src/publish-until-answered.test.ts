@@ -24,8 +24,8 @@ function createFakePublisher(...replies: (PubAck | Error)[]) {
 
 test('retries within the budget while the stream is temporarily unavailable', async () => {
   const { tries, publish } = createFakePublisher(noLeader, inFlight, STORED);
-  const { ack, isRepeated } = await publishWithRetry(publish, 60_000, { hasId: false });
-  assert.deepEqual([ack, isRepeated], [STORED, false]);
+  const { ack, wasResent } = await publishWithRetry(publish, 60_000, { hasId: false });
+  assert.deepEqual([ack, wasResent], [STORED, false]);
   assert.equal(tries.length, 3);
   assert.ok((tries[2] ?? 0) <= 60_000 - 200, `${tries[2]} ms were left for the third try`);
 });
@@ -43,7 +43,7 @@ test('gives up on a rejection or when the budget runs out', async () => {
 test('retries after a lost acknowledgement only if the message has an ID', async () => {
   const timeoutError = new errors.TimeoutError();
   const { tries, publish } = createFakePublisher(timeoutError, STORED);
-  assert.equal((await publishWithRetry(publish, 5000, { hasId: true })).isRepeated, true);
+  assert.equal((await publishWithRetry(publish, 5000, { hasId: true })).wasResent, true);
   assert.ok((tries[0] ?? 0) <= 2000);
   await assert.rejects(
     publishWithRetry(createFakePublisher(timeoutError).publish, 5000, { hasId: false }),

@@ -13,7 +13,7 @@ const MIN_ATTEMPT_MS = 750;
 export type PublishResult = {
   ack: PubAck;
   /** True if an earlier attempt got no answer, which would explain a reported duplicate. */
-  isRepeated: boolean;
+  wasResent: boolean;
 };
 
 /**
@@ -40,7 +40,7 @@ export async function publishWithRetry(
   const ack = await retryWithin(budgetMs, isTransient, (remainingMs) =>
     publish(Math.min(remainingMs, attemptTimeoutMs)),
   );
-  return { ack, isRepeated: wasResent };
+  return { ack, wasResent };
 }
 
 function isRetryable(error: unknown): boolean {

@@ -38,14 +38,14 @@ export async function publishDurable(
   }
   const messageHeaders = createTracedHeaders();
   for (const [name, value] of Object.entries(message.headers ?? {})) messageHeaders.set(name, value);
-  const { ack, isRepeated } = await publishWithin(stream, message, messageHeaders, remainingMs(call)).catch(
+  const { ack, wasResent } = await publishWithin(stream, message, messageHeaders, remainingMs(call)).catch(
     (error) => {
       throw (
         explainMaxPayload(connection, error, `a message to ${message.subject}`, 'bus_unavailable') ?? error
       );
     },
   );
-  if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
+  if (ack.duplicate && !wasResent && message.allowDuplicate !== true) {
     throw new ColonnadeError(
       'duplicate',
       `a message to ${message.subject} was dropped because its ID was used twice`,

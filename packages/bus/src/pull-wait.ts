@@ -18,8 +18,8 @@ function describePullError(consumerName: string, code: number, description: stri
 
 /** A pull request in progress. */
 export type PendingPull<T> = {
-  take(message: T): void;
-  status(message: Msg): void;
+  addMessage(message: T): void;
+  handleStatus(message: Msg): void;
   fail(error: ColonnadeError): void;
   /** Ends the wait because no more messages will arrive. */
   giveUp(): void;
@@ -31,12 +31,12 @@ const GRACE_MS = 2000;
 
 export function createPendingPull<T>(options: {
   /** This pull's reply subject, used to ignore status messages for earlier pulls. */
-  token: string;
-  room: number;
+  replySubject: string;
+  maxMessages: number;
   waitMs: number;
   signal: AbortSignal | undefined;
   /** The consumer's name, for error messages. */
-  what: string;
+  consumerName: string;
 }): PendingPull<T> {
   const messages: T[] = [];
   const { promise, resolve, reject } = Promise.withResolvers<PullResult<T>>();
@@ -51,18 +51,18 @@ export function createPendingPull<T>(options: {
     options.signal?.removeEventListener('abort', stop);
   });
   return {
-    take(message) {
+    addMessage(message) {
       messages.push(message);
-      if (messages.length >= options.room) finish('full');
+      if (messages.length >= options.maxMessages) finish('full');
     },
-    status(message) {
-      if (message.subject !== options.token) return;
+    handleStatus(message) {
+      if (message.subject !== options.replySubject) return;
       const { code = 0, description = '' } = message.headers ?? {};
       if (code === 100) return;
       if (code === 409 && /maxbytes/iu.test(description)) return finish('bytes');
       if (code === 404 || code === 408 || (code === 409 && !/deleted/iu.test(description)))
         return finish('time');
-      fail(new ColonnadeError('bus_unavailable', describePullError(options.what, code, description)));
+      fail(new ColonnadeError('bus_unavailable', describePullError(options.consumerName, code, description)));
     },
     fail,
     giveUp: () => finish('time'),

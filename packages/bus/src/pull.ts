@@ -51,12 +51,12 @@ export type PullReader = AsyncDisposable & {
    */
   pull(options: PullOptions, signal: AbortSignal): Promise<Delivery[]>;
   /** Sends the server the same answer for each message, and releases them. */
-  answer(deliveries: readonly Delivery[], body: Uint8Array): void;
+  reply(deliveries: readonly Delivery[], body: Uint8Array): void;
   /**
-   * Like `answer` for a single message, but waits for the server to confirm.
+   * Like `reply` for a single message, but waits for the server to confirm.
    * @throws ColonnadeError
    */
-  answerAndWait(delivery: Delivery, body: Uint8Array): Promise<void>;
+  replyAndWait(delivery: Delivery, body: Uint8Array): Promise<void>;
   /** Releases messages without answering, because a later cumulative acknowledgement covers them. */
   release(deliveries: readonly Delivery[]): void;
 };
@@ -99,11 +99,11 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
       return pullBatch(requester, options, signal);
     },
     release,
-    answer(deliveries, body) {
+    reply(deliveries, body) {
       for (const delivery of deliveries) connection.publish((delivery as HeldDelivery).reply, body);
       release(deliveries);
     },
-    async answerAndWait(delivery, body) {
+    async replyAndWait(delivery, body) {
       try {
         await connection.request((delivery as HeldDelivery).reply, body, { timeout: REPLY_TIMEOUT_MS });
       } catch (error) {
@@ -125,7 +125,7 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
 
 type PullRequester = {
   /** Sends one pull request. A wait of 0 takes what is already available and ignores the signal. */
-  ask(
+  send(
     maxMessages: number,
     maxBytes: number,
     waitMs: number,
@@ -150,11 +150,11 @@ function openPullRequester(
   const subscription = connection.subscribe(`${inbox}.*`, {
     callback: (error, message) => {
       if (error !== null) return pendingPull?.fail(fromNatsError(error, consumerName));
-      if (message.subject.startsWith(inbox)) return pendingPull?.status(message);
+      if (message.subject.startsWith(inbox)) return pendingPull?.handleStatus(message);
       const delivery = readDelivery(message);
       heldDeliveries.add(delivery);
       if (pendingPull === undefined) lateDeliveries.push(delivery);
-      else pendingPull.take(delivery);
+      else pendingPull.addMessage(delivery);
     },
   });
   const statuses = connection.status();
@@ -163,14 +163,14 @@ function openPullRequester(
     for await (const { type } of statuses) if (type === 'reconnect') pendingPull?.giveUp();
   })();
   return {
-    async ask(maxMessages, maxBytes, waitMs, signal) {
+    async send(maxMessages, maxBytes, waitMs, signal) {
       requestNumber += 1;
       const replySubject = `${inbox}.${requestNumber}`;
       pendingPull = createPendingPull<HeldDelivery>({
-        token: replySubject,
-        room: maxMessages,
+        replySubject,
+        maxMessages,
         waitMs,
-        what: consumerName,
+        consumerName,
         signal: waitMs === 0 ? undefined : signal,
       });
       const waitOptions = waitMs === 0 ? { no_wait: true } : { expires: nanos(waitMs) };
@@ -208,7 +208,7 @@ async function pullBatch(
   if (signal.aborted) return deliveries;
   const bytesLeft = () => options.maxBytes - deliveries.reduce((sum, { payload }) => sum + payload.length, 0);
   const pullMore = async (maxMessages: number, waitMs: number) => {
-    const { messages, end } = await requester.ask(maxMessages, bytesLeft(), waitMs, signal);
+    const { messages, end } = await requester.send(maxMessages, bytesLeft(), waitMs, signal);
     deliveries.push(...messages);
     return end;
   };

@@ -13,5 +13,5 @@ export function retryWithin<T>(
   isTransient: (error: unknown) => boolean,
   request: (remainingMs: number) => Promise<T>,
 ): Promise<T> {
-  return retry({ limitMs: budgetMs, pause: PAUSE, isTransient }, request);
+  return retry({ timeoutMs: budgetMs, pause: PAUSE, isTransient }, request);
 }

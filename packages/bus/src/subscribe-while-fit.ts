@@ -2,7 +2,7 @@ import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { Subscription } from '@nats-io/transport-node';
 
 type DrainableSubscription = Pick<Subscription, 'closed' | 'drain'>;
-export type FitnessStatus = Pick<FitnessMonitor, 'standsDown' | 'nextChange'>;
+export type FitnessStatus = Pick<FitnessMonitor, 'isStandingDown' | 'nextChange'>;
 
 /**
  * Leaves a queue group for as long as the process stands down. Draining lets it answer the requests that are already on
@@ -25,7 +25,7 @@ export function subscribeWhileHealthy(
   };
   const syncSubscription = (): void => {
     if (isDrained || !isOpen()) return;
-    if (fitness.standsDown()) leave();
+    if (fitness.isStandingDown()) leave();
     else current = subscribe();
     fitness.nextChange().addEventListener('abort', syncSubscription);
   };

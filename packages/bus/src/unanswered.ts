@@ -13,7 +13,7 @@ export function createAckTracker(connection: NatsConnection) {
   const unacknowledged = new Map<string | undefined, { sentAtMs: number; session: string }>();
   const getSessionId = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
   return {
-    async watch<T>(subject: string, pendingWrite: Promise<T>): Promise<T> {
+    async track<T>(subject: string, pendingWrite: Promise<T>): Promise<T> {
       const sentAtMs = Date.now();
       const startMs = performance.now();
       const serverInfo = connection.info;

@@ -50,14 +50,14 @@ type ApiCommand<
   /** The API operation. The command's first arguments fill in its path parameters, in order. */
   calls: Name;
   /** Looks up the ID for the path when the first argument is not an ID. */
-  find?: (api: Api, input: Input) => Promise<string>;
+  findId?: (api: Api, input: Input) => Promise<string>;
   /**
    * Builds the request body before anything is sent.
    * @throws ColonnadeError `misconfigured` for invalid options
    */
   body?: (input: Input, out: Session['out']) => OperationBody<Name> | Promise<OperationBody<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
-  asks?: (args: Arguments<A>, id: string, options: Options<O>) => string;
+  confirmation?: (args: Arguments<A>, id: string, options: Options<O>) => string;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
@@ -68,15 +68,15 @@ type ApiCommand<
     body: OperationBody<Name>,
   ) => SideEffect | undefined;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
-  mayBeMissing?: true;
+  allowMissing?: true;
   /** The field name under which to show the ID when the response is empty. Default: `id`. */
   idField?: string;
   /** The response contains a token that the API shows only once. --save writes it to a file. */
-  makesToken?: true;
+  createsToken?: true;
   /** Makes this a list command, which prints these columns page by page. */
   columns?: Columns<ResponseItem<Name>>;
   /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
-  columnsForPerson?: Columns<ResponseItem<Name>>;
+  terminalColumns?: Columns<ResponseItem<Name>>;
   /**
    * Builds the query string. By default, a list sends all its options and other commands send none.
    * @throws ColonnadeError `misconfigured`
@@ -87,7 +87,7 @@ type ApiCommand<
   /** Replaces `fields` on a terminal. */
   describe?: ResultDescriber<OperationResponse<Name>>;
   /** Replaces the default output. */
-  shows?: (
+  print?: (
     session: Session,
     response: OperationResponse<Name>,
     input: Input,
@@ -106,16 +106,16 @@ export function defineApiCommand<
   const O extends Record<string, OptionSpec> = Record<never, never>,
   Name extends OperationName = OperationName,
 >(path: string, command: ApiCommand<A, O, Name>): Command {
-  const { args, options, calls, find, body, asks, effect, mayBeMissing, ...rest } = command;
+  const { args, options, calls, findId, body, confirmation, effect, allowMissing, ...rest } = command;
   const {
     idField = 'id',
-    makesToken,
+    createsToken,
     columns,
-    columnsForPerson,
+    terminalColumns,
     query,
     fields,
     describe,
-    shows,
+    print,
     ...helpTexts
   } = rest;
   const ifMatch = ETAG_PATHS.get(calls);
@@ -128,9 +128,9 @@ export function defineApiCommand<
       ...options,
       ...(columns === undefined ? {} : LIMIT_OPTION),
       ...(ifMatch === undefined ? {} : IF_MATCH_OPTION),
-      ...(asks === undefined ? {} : YES_OPTION),
+      ...(confirmation === undefined ? {} : YES_OPTION),
       ...(effect === undefined ? {} : LOSS_OPTION),
-      ...(makesToken === undefined ? {} : SAVE_OPTION),
+      ...(createsToken === undefined ? {} : SAVE_OPTION),
     },
     async run(session, untypedInput) {
       const input = untypedInput as { args: Arguments<A>; options: Options<O> };
@@ -138,7 +138,7 @@ export function defineApiCommand<
       const requestBody = await body?.(input, session.out);
       const api = session.api();
       const ids = (
-        find === undefined ? Object.values(untypedInput.args) : [await find(api, input)]
+        findId === undefined ? Object.values(untypedInput.args) : [await findId(api, input)]
       ) as string[];
       const paramNames = calls.match(/(?<=:)\w+/gu) ?? [];
       const params = Object.fromEntries(
@@ -150,12 +150,13 @@ export function defineApiCommand<
           session,
           calls,
           { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
-          (session.isForPerson && columnsForPerson) || columns,
+          (session.isHumanReadable && terminalColumns) || columns,
         );
       const id = ids[paramNames.length - 1] ?? '';
-      if (asks !== undefined) await confirm(asks(input.args, id, input.options), yes === true);
+      if (confirmation !== undefined)
+        await confirm(confirmation(input.args, id, input.options), yes === true);
       const needsRecord = etag === undefined || effect !== undefined;
-      const before = needsRecord ? await fetchEtagRecord(api, calls, params, mayBeMissing) : undefined;
+      const before = needsRecord ? await fetchEtagRecord(api, calls, params, allowMissing) : undefined;
       const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
       const confirmSideEffect = () =>
@@ -171,9 +172,9 @@ export function defineApiCommand<
         if (!canAsk()) await confirmSideEffect();
         return (response ?? { [idField]: id }) as OperationResponse<Name> & ValueObject;
       };
-      if (makesToken) return await createAndShowToken(session, save, call);
+      if (createsToken) return await createAndShowToken(session, save, call);
       const response = await call();
-      return await (shows?.(session, response, input, requestBody as OperationBody<Name>) ??
+      return await (print?.(session, response, input, requestBody as OperationBody<Name>) ??
         showResult(session, response, fields ?? getAllFields, describe));
     },
   };

@@ -19,7 +19,7 @@ export type OptionSpec = {
    */
   orArgument?: true;
   /** Set if this option names the master of the minion in another option. It then defaults to that minion's master. */
-  masterOf?: string;
+  minionOption?: string;
 };
 
 export type ArgumentSpec = { help: string; optional?: true; repeat?: true };

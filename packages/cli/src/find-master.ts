@@ -17,8 +17,8 @@ export async function fillInMasters(
   { command, given }: ParsedCommandLine,
 ): Promise<CommandInput> {
   const options = { ...given.options };
-  for (const [name, { masterOf }] of Object.entries(command.options)) {
-    const id = masterOf === undefined ? undefined : options[masterOf];
+  for (const [name, { minionOption }] of Object.entries(command.options)) {
+    const id = minionOption === undefined ? undefined : options[minionOption];
     // MASTER/ID already names the master.
     if (typeof id !== 'string' || id.includes('/') || options[name] !== undefined) continue;
     options[name] = await findMaster(session.api(), id, name);

@@ -21,7 +21,7 @@ export async function runCommand(session: Session, parsed: ParsedCommandLine): P
   try {
     const input = await fillInMasters(session, parsed);
     const confirmation = getConfirmationFormatter(parsed.command, input);
-    const nextStep = getNextStepSuggester(parsed.command, input, session.chosen);
+    const nextStep = getNextStepSuggester(parsed.command, input, session.selection);
     return await parsed.command.run({ ...session, confirmation, nextStep }, input);
   } catch (error) {
     if (error instanceof ProposalCreated) return await printProposalCreated(session, error);

@@ -17,13 +17,13 @@ export type Session = {
   readonly csv: boolean;
   readonly signal: AbortSignal;
   readonly env: NodeJS.ProcessEnv;
-  readonly chosen: ProfileSelection;
+  readonly selection: ProfileSelection;
   /** Whether writes are sent as proposals or as emergency changes. */
   readonly review?: ReviewMode | undefined;
   /** The IDs of the proposals that record this command's emergency writes. */
   readonly emergencies: readonly string[];
   /** Whether a person reads the result, so that a write answers with a sentence instead of the record. */
-  readonly isForPerson: boolean;
+  readonly isHumanReadable: boolean;
   /** The outcomes of the writes to pillars that have not been shown yet. Only a person gets any. */
   readonly outcomes: Value[];
   /** Describes this command's write, given the response. */
@@ -38,7 +38,7 @@ export type Session = {
    * Connects to NATS as the `operator` user.
    * @throws ColonnadeError `misconfigured` | `bus_unavailable`
    */
-  inspector(timeoutMs?: number): Promise<Inspector>;
+  openInspector(timeoutMs?: number): Promise<Inspector>;
 };
 
 /**
@@ -67,12 +67,12 @@ export function createSession(
   const isHumanReadable = out.isTerminal && !options.json && !options.csv;
   return {
     out,
-    isForPerson: isHumanReadable,
+    isHumanReadable,
     outcomes,
     json: options.json,
     signal,
     env,
-    chosen: selection,
+    selection,
     csv: options.csv ?? false,
     review: options.review,
     emergencies,
@@ -86,7 +86,7 @@ export function createSession(
       api = createApi(url, token, {
         signal,
         timeoutMs: TIMEOUT_MS,
-        otherUrls,
+        fallbackUrls: otherUrls,
         trace: readTraceFromEnv(env),
         reason,
         review,
@@ -97,7 +97,7 @@ export function createSession(
     },
     withReason: (reason) =>
       createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
-    async inspector(timeoutMs) {
+    async openInspector(timeoutMs) {
       const { url, ...credentials } = resolveBusSettings(env, selection);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);
       // Import lazily, because most commands don't need a NATS client.
@@ -107,7 +107,7 @@ export function createSession(
         ...credentials,
         name: 'colonnade',
         logger: { info: () => {}, warn, error: () => {} },
-        ...(timeoutMs && { limitMs: timeoutMs }),
+        ...(timeoutMs && { timeoutMs }),
       });
     },
   };

@@ -47,7 +47,7 @@ function buildEvent(seq: number): string {
 async function writeLog(log: string): Promise<{ gz: string }> {
   const names = getLogFileNames(log);
   await mkdir(names.dir, { recursive: true });
-  const rotated = names.rotatedAt(ROTATED);
+  const rotated = names.getRotatedPath(ROTATED);
   const chain = { head: CHAIN_START, seq: 0, previous: '' };
   for (const [file, last] of [
     [rotated, 20],
@@ -73,8 +73,8 @@ async function writeLog(log: string): Promise<{ gz: string }> {
       journal += formatRecord({ ...record, end: Buffer.byteLength(text), head: chain.head });
     }
     await writeFile(file, text);
-    await writeFile(names.journalOf(file), journal);
-    chain.previous = path.basename(names.journalOf(file));
+    await writeFile(names.getJournalPath(file), journal);
+    chain.previous = path.basename(names.getJournalPath(file));
   }
   await writeFile(`${rotated}.gz`, gzipSync(await readFile(rotated)));
   await rm(rotated);
@@ -99,7 +99,7 @@ describe('colonnade audit with rotated and compressed files', () => {
   after(() => resources.disposeAsync());
 
   const replay = async (args: readonly string[], env: Record<string, string> = {}, from = log) => {
-    webhook.taken.length = 0;
+    webhook.accepted.length = 0;
     const command = ['audit', 'replay', '--log', from, '--webhook-config', config, '--qps', '1000', '--json'];
     const result = await cli.pipe([...command, ...args], { env });
     return { ...result, result: result.stdout === '' ? {} : (JSON.parse(result.stdout) as object) };
@@ -147,8 +147,8 @@ describe('colonnade audit with rotated and compressed files', () => {
   });
 
   test('replay counts the records that the webhook rejects, even if that is all of them', async (t) => {
-    webhook.behave((batch, response) => void (batch.length > 0 && response.writeHead(422).end()));
-    t.after(() => webhook.behave(undefined));
+    webhook.setBehavior((batch, response) => void (batch.length > 0 && response.writeHead(422).end()));
+    t.after(() => webhook.setBehavior(undefined));
     const { code, stdout, stderr } = await replay(['--from-seq', '1', '--to-seq', '4', '--tries', '1']);
     assert.equal(code, 8, stderr);
     assert.equal(JSON.parse(stdout).refused, 4);
@@ -188,8 +188,8 @@ describe('colonnade audit with rotated and compressed files', () => {
       const { result, code } = await replay(['--from-seq', '9', '--to-seq', '15', ...args], env);
       assert.equal(code, 0);
       assert.deepEqual(webhook.ids(), expectedIds);
-      assert.ok(webhook.taken.every((event) => (event as { level: string }).level === 'Metadata'));
-      assert.ok(webhook.taken.every((event) => !('requestObject' in (event as object))));
+      assert.ok(webhook.accepted.every((event) => (event as { level: string }).level === 'Metadata'));
+      assert.ok(webhook.accepted.every((event) => !('requestObject' in (event as object))));
       assert.equal((result as { filtered: number }).filtered, 2);
     }
     const badPolicy = await writePrivateFile(
@@ -233,7 +233,10 @@ describe('colonnade audit with rotated and compressed files', () => {
   test('reports records that are not in a journal, and neither shows nor sends them', async () => {
     const forgedLog = path.join(cli.dir, 'forged', 'audit.log');
     await writeLog(forgedLog);
-    await writeFile(getLogFileNames(forgedLog).rotatedAt('2020-01-01T00-00-00.000'), `${buildEvent(31)}\n`);
+    await writeFile(
+      getLogFileNames(forgedLog).getRotatedPath('2020-01-01T00-00-00.000'),
+      `${buildEvent(31)}\n`,
+    );
     const findResult = await cli.pipe(['audit', 'find', '--log', forgedLog, '--json']);
     assert.deepEqual([findResult.code, findResult.stdout.trimEnd().split('\n').length], [8, COUNT]);
     assert.match(findResult.stderr, /audit-2020-01-01T00-00-00\.000\.log has no journal/u);

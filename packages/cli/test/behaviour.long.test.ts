@@ -225,11 +225,11 @@ describe('guarantees of every command', () => {
 
   test('Ctrl-C exits with 130, at a prompt and while following the log', async () => {
     const prompt = await cli.terminal(['pillar', 'delete', 'there', '--root'], {
-      types: [{ expect: 'Type "yes"', send: '\u0003' }],
+      keystrokes: [{ expect: 'Type "yes"', send: '\u0003' }],
     });
     assert.equal(prompt.code, 130, prompt.output);
     const tail = await cli.terminal(['audit', 'tail', '--lines', '1'], {
-      types: [{ expect: 'Response|Request', send: '\u0003' }],
+      keystrokes: [{ expect: 'Response|Request', send: '\u0003' }],
     });
     assert.equal(tail.code, 130, tail.output);
   });
@@ -282,7 +282,7 @@ describe('guarantees of every command', () => {
     child.kill('SIGINT');
     assert.deepEqual(await once(child, 'exit'), [130, null]);
     const terminalResult = await cli.terminal(['changes', '--since', '0'], {
-      types: [{ expect: 'CLOCK +KIND[\\s\\S]*scope|all ', send: '\u0003' }],
+      keystrokes: [{ expect: 'CLOCK +KIND[\\s\\S]*scope|all ', send: '\u0003' }],
     });
     assert.equal(terminalResult.code, 130, terminalResult.output);
     assert.equal((await cli.pipe(['changes', '--since', 'noon', '--once'])).code, 2);

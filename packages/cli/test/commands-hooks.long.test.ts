@@ -79,7 +79,7 @@ describe('commands for hooks and generations', () => {
   });
   after(() => resources.disposeAsync());
 
-  testSteps(() => cli, HOOK_STEPS, { kept: () => ({ generation }) });
+  testSteps(() => cli, HOOK_STEPS, { captured: () => ({ generation }) });
   // The remaining tests don't depend on the mode, so run them only once.
   if (!MODES.includes('pipe')) return;
 

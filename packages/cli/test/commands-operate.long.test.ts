@@ -123,7 +123,7 @@ describe('operations commands', () => {
   after(() => resources.disposeAsync());
 
   testSteps(() => cli, [...OPERATE_STEPS, ...EVENT_STEPS], {
-    kept: (mode) => ({ ...captured, mongo: captured[`mongo-${mode}`] ?? '' }),
+    captured: (mode) => ({ ...captured, mongo: captured[`mongo-${mode}`] ?? '' }),
     skip: ({ command }) => (command === 'adopt' ? skip : false),
   });
 });

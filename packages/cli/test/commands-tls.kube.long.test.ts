@@ -42,15 +42,15 @@ describe('commands that query tls-rotator', { skip }, () => {
     const ca = createTestCa(dir.path, 'ca');
     const notAfter = new Date(Date.now() + 10 * 86_400_000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
     const leaf = ca.issue('ingress', { names: ['DNS:shop.test'], notAfter });
-    for (const name of ['ingress', 'shop', 'other', 'bare']) await cluster.namespace(name);
+    for (const name of ['ingress', 'shop', 'other', 'bare']) await cluster.createNamespace(name);
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
-    await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });
-    await cluster.secret('shop', texts);
-    await cluster.secret('other', { 'tls.crt': 'old', 'tls.key': 'old' });
+    await cluster.createSecret('ingress', { ...texts, 'ca.crt': ca.cert });
+    await cluster.createSecret('shop', texts);
+    await cluster.createSecret('other', { 'tls.crt': 'old', 'tls.key': 'old' });
     rotator = resources.use(
       await startRotator(await writeRestrictedKubeconfig(kube, dir.path), {
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('tls-rotator'),
+        NATS_NKEY_SEED: bus.getNkeySeed('tls-rotator'),
       }),
     );
     const spec = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
@@ -62,7 +62,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       port: (ingress.address() as AddressInfo).port,
     };
     await cluster.apply('common', { ...spec, namespaces: ['shop'], verify });
-    await cluster.until('common', 'Served', 'True Served');
+    await cluster.waitForCondition('common', 'Served', 'True Served');
     await cluster.apply('held', { ...spec, namespaces: ['bare', 'other'], paused: true });
     for (const [name, reason] of [
       ['common', 'True Rotated'],
@@ -76,7 +76,7 @@ describe('commands that query tls-rotator', { skip }, () => {
     cli.env.COLONNADE_NATS_NKEY_FILE = await writePrivateFile(
       cli.dir,
       'operator',
-      bus.nkeySeedOf('operator'),
+      bus.getNkeySeed('operator'),
     );
     await waitFor(
       'the rotator on the bus',
@@ -88,16 +88,16 @@ describe('commands that query tls-rotator', { skip }, () => {
   testSteps(() => cli, TLS_STEPS);
 
   test('plan writes nothing', async () => {
-    assert.equal(await cluster.textsOf('bare'), undefined);
-    assert.equal((await cluster.textsOf('other'))?.['tls.crt'], 'old');
+    assert.equal(await cluster.readSecretData('bare'), undefined);
+    assert.equal((await cluster.readSecretData('other'))?.['tls.crt'], 'old');
   });
 
   test('health reports a source that expires soon, and a rotation whose source is not allowed', async () => {
     const sourceSecretRef = { namespace: 'bare', name: 'ingress-tls' };
     await cluster.apply('refused', { sourceSecretRef, namespaces: ['default'] });
     await using health = await startHealthApi(bus);
-    await health.untilNamed('ingress_certificate', /The certificate common expires within 10 days/u);
-    await health.untilNamed(
+    await health.waitForFinding('ingress_certificate', /The certificate common expires within 10 days/u);
+    await health.waitForFinding(
       'rotation',
       /The rotation of refused needs attention: NotAllowed\. .*kubectl edit/u,
     );
@@ -123,7 +123,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       /"outdated": ?"tls-rotator cannot read/u,
     );
     assert.equal((await cli.pipe(['tls', 'status', 'nobody'])).code, 6, 'it may exist by now');
-    await health.untilNamed('unknown', /current state of the rotations.*cannot reach Kubernetes/u);
+    await health.waitForFinding('unknown', /current state of the rotations.*cannot reach Kubernetes/u);
   });
 
   test('status reports a stopped rotator only if one is expected, and tls reports that none responds', async () => {
@@ -132,7 +132,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       return (JSON.parse(stdout) as { missing: string[] }).missing.includes('tls-rotator');
     };
     // Run at least one service, because a bus with no services causes a different error.
-    const sink = await bus.as('audit-sink');
+    const sink = await bus.connectAs('audit-sink');
     resources.use(await sink.serve({ name: 'audit-sink', version: '0.1.0', description: 'stands in' }, []));
     assert.equal(await listMissingServices('--expect', 'tls-rotator'), false);
     await rotator.service[Symbol.asyncDispose]();
@@ -146,7 +146,7 @@ describe('commands that query tls-rotator', { skip }, () => {
     const older = { ...tlsStatus, request: tlsStatus.request.refine(({ served }) => served === undefined) };
     const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
     resources.use(
-      await (await bus.as('tls-rotator')).serve(service, [
+      await (await bus.connectAs('tls-rotator')).serve(service, [
         createRoute(older, async () => ({ leader: 'old', items: [] })),
       ]),
     );

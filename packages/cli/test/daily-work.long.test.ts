@@ -189,7 +189,7 @@ describe("an operator's daily work", () => {
       { expect: 'make these changes', send: 'yes\r' },
     ];
     const { output } = await cli.terminal(['import', '--minion-yaml', 'cache-1.yaml', '--master', 'east'], {
-      types: keystrokes,
+      keystrokes,
     });
     assert.doesNotMatch(output, /hunter2/u);
     const list = await run('pillar list --minion cache-1 --master east');

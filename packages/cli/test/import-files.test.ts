@@ -45,8 +45,8 @@ test("reads a minion's file with an uppercase extension, and reports each skippe
     '.git/config': '',
   });
   const args = ['import', '--master', 'salt', '--dry-run', '--minion-yaml'];
-  const { thrown, notes, changes } = await runWithStub([...args, folder], DRY_RUN);
-  assert.equal(thrown, undefined);
+  const { error, notes, changes } = await runWithStub([...args, folder], DRY_RUN);
+  assert.equal(error, undefined);
   const ids = [...(changes[0] ?? '').matchAll(/"id":"(web[^"]+)"/gu)].map(([, id]) => id);
   assert.deepEqual(ids, ['web-1.example', 'web-2.example']);
   const skipped = notes.split('\n').filter((line) => line.includes('skipped'));
@@ -65,8 +65,8 @@ test('reports files that are not part of a pillar tree', async () => {
     'b.SLS': 'y: 1',
   });
   const args = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
-  const { thrown, notes } = await runWithStub(args, DRY_RUN);
-  assert.equal(thrown, undefined);
+  const { error, notes } = await runWithStub(args, DRY_RUN);
+  assert.equal(error, undefined);
   assert.match(notes, /^b\.SLS: skipped: only files that end in \.sls are read/mu);
 });
 
@@ -79,11 +79,11 @@ test('a glob becomes the rule of a collection that has none, and other targets g
   const args = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
   const web = { id: 'web', name: 'Web', parent_id: 'linux' };
   const run = async (rule?: object) => {
-    const { thrown, changes, notes } = await runWithStub(
+    const { error, changes, notes } = await runWithStub(
       [...args, ...targets.flatMap((target) => ['--collection', target])],
       { ...DRY_RUN, 'GET /collections/web': { body: { ...web, rule } } },
     );
-    assert.equal(thrown, undefined);
+    assert.equal(error, undefined);
     const lines: readonly string[] = changes[0]?.match(/\{.*"kind":"collection".*/gu) ?? [];
     return { notes, records: lines.map((line): unknown => JSON.parse(line)) };
   };
@@ -123,8 +123,8 @@ test('a JSON list imports the same as one record per line', async () => {
     ['empty.json', /contains no records/u],
     ['objects.json', /on one line: jq -c/u],
   ] as const) {
-    const { thrown, changes } = await run(file);
-    assert.match(String(thrown), expectedError);
+    const { error, changes } = await run(file);
+    assert.match(String(error), expectedError);
     assert.deepEqual(changes, []);
   }
 });
@@ -138,8 +138,8 @@ test('refuses a file without records, and explains what to do with other kinds o
   const run = (file: string, responses: StubResponses) =>
     runWithStub(['import', path.join(folder, file), '--dry-run'], responses);
   for (const file of ['empty.yaml', 'notes.yaml']) {
-    const { thrown, changes } = await run(file, DRY_RUN);
-    assert.match(String(thrown), /contains no records/u);
+    const { error, changes } = await run(file, DRY_RUN);
+    assert.match(String(error), /contains no records/u);
     assert.deepEqual(changes, []);
   }
   const problems = [{ line: 1, code: 'unprocessable', field: 'kind', detail: 'kind: is missing' }];
@@ -162,8 +162,8 @@ test('reports each unusable file once, before sending anything', async () => {
     ['nul.csv', /a NUL character in line 2/u],
     ['many.jsonl', /has 100001 records/u],
   ] as const) {
-    const { thrown, changes } = await runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
-    assert.match(String(thrown), expectedError);
+    const { error, changes } = await runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
+    assert.match(String(error), expectedError);
     assert.deepEqual(changes, []);
   }
 });

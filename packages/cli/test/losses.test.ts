@@ -70,18 +70,18 @@ for (const [line, expected] of LOSSES) {
   test(`${line}: a script is warned, and a person is asked`, async () => {
     const args = line.split(' ').map((word) => (word === 'rule.yaml' ? path.join(dir, word) : word));
     const script = await runWithStub(args, RESPONSES);
-    assert.equal(script.thrown, undefined);
+    assert.equal(script.error, undefined);
     assert.match(script.notes, /^warning: /u);
     assert.match(script.notes, expected);
     assert.equal(script.changes.length, 1);
     const refused = await runWithStub(args, RESPONSES, 'no\n');
-    assert.match(String(refused.thrown), /not confirmed; nothing was done/u);
+    assert.match(String(refused.error), /not confirmed; nothing was done/u);
     assert.deepEqual(refused.changes, []);
     const confirmed = await runWithStub(args, RESPONSES, 'yes\n');
-    assert.equal(confirmed.thrown, undefined);
+    assert.equal(confirmed.error, undefined);
     assert.deepEqual(confirmed.changes, script.changes);
     const withYes = await runWithStub([...args, '--yes'], RESPONSES);
-    assert.deepEqual([withYes.thrown, withYes.changes], [undefined, script.changes]);
+    assert.deepEqual([withYes.error, withYes.changes], [undefined, script.changes]);
     assert.match(withYes.notes, /^(?:the secret is saved: .*\n)?$/u);
   });
 }
@@ -99,9 +99,9 @@ test('technique write asks before it deletes a file', { skip }, async () => {
   await writeFile(path.join(source, 'init.sls'), '{}');
   const write = (typed?: string) =>
     runWithStub(['technique', 'write', 'c/motd/1', source, '--repository', dir], {}, typed);
-  assert.equal((await write('no\n')).thrown, undefined);
+  assert.equal((await write('no\n')).error, undefined);
   await writeFile(path.join(target, 'notes'), '');
-  assert.match(String((await write('no\n')).thrown), /not confirmed/u);
+  assert.match(String((await write('no\n')).error), /not confirmed/u);
   assert.match((await write()).notes, /^warning: techniques\/c\/motd\/1 loses notes /u);
   assert.deepEqual(await readdir(target), await readdir(source));
 });
@@ -113,8 +113,8 @@ test('does not ask when nothing is lost', async () => {
     'master set salt --on-unknown-minion register',
   ]) {
     const responses = { ...RESPONSES, 'PUT /masters/salt/minions/web-2': { body: {} } };
-    const { thrown, notes, changes } = await runWithStub(line.split(' '), responses);
-    assert.deepEqual([thrown, notes, changes.length], [undefined, '', 1], line);
+    const { error, notes, changes } = await runWithStub(line.split(' '), responses);
+    assert.deepEqual([error, notes, changes.length], [undefined, '', 1], line);
   }
 });
 
@@ -125,7 +125,7 @@ test('minion add and minion remove leave the other collections as they are', asy
   const removed = await run('minion remove salt web-1 --collection linux');
   assert.deepEqual(removed.changes, [`PUT ${MINION} {"collections":["shop"]}`]);
   const unknown = await run('minion remove salt web-1 --collection linux --collection web');
-  assert.match(String(unknown.thrown), /web-1 was never added to web; it was added to: linux, shop/u);
+  assert.match(String(unknown.error), /web-1 was never added to web; it was added to: linux, shop/u);
   assert.deepEqual(unknown.changes, []);
 });
 
@@ -174,8 +174,8 @@ test('minion add --like copies memberships in their order, and says what it cann
   const failed = await run('--like web-1', { 'GET /collections/salt.00-stops': failure(500, 'internal') });
   assert.deepEqual(failed.changes, []);
   const dryRun = await run('--like web-1 --dry-run', knownMinionResponses);
-  assert.deepEqual([dryRun.thrown, dryRun.changes], [undefined, []]);
-  assert.match(String((await run('--yes')).thrown), /--collection or --like/u);
+  assert.deepEqual([dryRun.error, dryRun.changes], [undefined, []]);
+  assert.match(String((await run('--yes')).error), /--collection or --like/u);
 });
 
 test("setting or previewing a rule prints the server's warnings", async () => {

@@ -25,19 +25,19 @@ function cleanUp(responses: StubResponses) {
 
 test('a host that comes back after it was listed is kept', async () => {
   const returnedMinion = { ...buildGoneMinion('a'), key_gone_since: undefined };
-  const { thrown, code, changes, text } = await cleanUp({
+  const { error, code, changes, text } = await cleanUp({
     'GET /masters/lab/minions/a': { body: returnedMinion },
   });
-  assert.deepEqual([thrown, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
+  assert.deepEqual([error, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
   assert.match(text, /"action":"keep","id":"a".*"action":"delete","id":"b"/u);
 });
 
 test('an outage stops the cleanup, and says where', async () => {
   const body = { code: 'unavailable', detail: 'hook-runner does not answer', status: 503 };
-  const { thrown, changes, notes } = await cleanUp({
+  const { error, changes, notes } = await cleanUp({
     'DELETE /masters/lab/minions/a': { status: 503, body },
   });
-  assert.match(String(thrown), /hook-runner/u);
+  assert.match(String(error), /hook-runner/u);
   assert.ok(!changes.includes('DELETE /masters/lab/minions/b'));
   assert.equal(notes, 'stopped at lab/a, after 0 of 2 minions\n');
 });

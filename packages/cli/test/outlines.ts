@@ -92,7 +92,7 @@ export function testOutlines(cli: () => TestCli): void {
     await writePrivateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
     const args = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
     const keystrokes = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
-    const { code, output } = await cli().terminal(args, { types: keystrokes });
+    const { code, output } = await cli().terminal(args, { keystrokes });
     assert.equal(code, 0, output);
     assert.doesNotMatch(output, /hunter2/u);
     assert.equal(await run('pillar reveal asked --field pin'), 'hunter2');

@@ -35,8 +35,8 @@ async function setUpEstate(t: TestContext, files: Files = {}) {
   return {
     at: resolvePath,
     save,
-    textOf: readSls,
-    pillarOf: (id: string) => JSON.parse(JSON.stringify(toPlain(valueFromSaltYaml(readSls(id))))),
+    readSls,
+    readPillar: (id: string) => JSON.parse(JSON.stringify(toPlain(valueFromSaltYaml(readSls(id))))),
     minions: () =>
       readdirSync(resolvePath('pillar/minions')).flatMap((file) => /^(.*)\.sls$/u.exec(file)?.[1] ?? []),
     async render(extraArgs = '', expected = 0, run = cli.pipe) {
@@ -51,14 +51,14 @@ async function setUpEstate(t: TestContext, files: Files = {}) {
 test('minions come from the files, --minion or --grains, and what is missing is named', async (t) => {
   const grains =
     '{\r\n"db-1": {"os": "Debian"},\r\n"web-1": {"os": "Debian"},\r\n"a": false, "b": "Minion did not return."}';
-  const { render, pillarOf, minions, save } = await setUpEstate(t, {
+  const { render, readPillar, minions, save } = await setUpEstate(t, {
     'estate/envs/dev.yaml': 'pillars: {motd: dev}',
     'grains.json': `\ufeff${grains}`,
   });
   const output = await render();
   assert.match(output, /no grains for web-1, so memberships by rule may be missing: debian\./u);
   assert.match(output, /environments are left out.*: dev\./u);
-  assert.deepEqual(pillarOf('web-1'), {
+  assert.deepEqual(readPillar('web-1'), {
     colonnade: { bridge: 'ok', collections: ['web'], master: 'east' },
     motd: 'hello',
     role: 'web',
@@ -66,21 +66,21 @@ test('minions come from the files, --minion or --grains, and what is missing is 
 
   assert.match(await render('--grains grains.json'), /Left out, .* no grains for them: a, b\./u);
   assert.deepEqual(
-    [minions(), pillarOf('db-1').role, pillarOf('web-1').role],
+    [minions(), readPillar('db-1').role, readPillar('web-1').role],
     [['db-1', 'web-1'], 'debian', 'web'],
   );
   save({ 'grains.json': Buffer.from('\ufeff{"local": {"id": "box", "os": "Debian"}}', 'utf16le') });
   await render('--grains grains.json --minion box');
-  assert.deepEqual([minions(), pillarOf('box').role], [['box'], 'debian']);
+  assert.deepEqual([minions(), readPillar('box').role], [['box'], 'debian']);
   await render('--grains grains.json --minion box --collection web');
-  assert.equal(pillarOf('box').role, 'web');
+  assert.equal(readPillar('box').role, 'web');
   await render('--env dev');
-  assert.equal(pillarOf('web-1').motd, 'dev');
+  assert.equal(readPillar('web-1').motd, 'dev');
   assert.match(await render('--minion wbe-1'), /rendered as a new minion; did you mean web-1\?/u);
 });
 
 test('warnings name the real cause: another master, or grains under another ID', async (t) => {
-  const { render, pillarOf, cli } = await setUpEstate(t, {
+  const { render, readPillar, cli } = await setUpEstate(t, {
     'estate/minions/west/db-1.yaml': 'pillars: {role: db}',
     'estate/collections/debian.yaml':
       'rule: {all: [{field: os.name, op: eq, value: Debian}, {field: master, op: eq, value: east}]}',
@@ -95,7 +95,7 @@ test('warnings name the real cause: another master, or grains under another ID',
   const output = await render('--master east --grains local.json --minion box');
   assert.match(output, /nothing for box, only for vagrant\..*Removed 1 minion .*: web-1\.sls/su);
   await render('--minion db-1');
-  assert.equal(pillarOf('db-1').role, 'db');
+  assert.equal(readPillar('db-1').role, 'db');
   assert.match(await render('--minion db-1 --minion web-1', 2), /--master: east, west/u);
   const { stderr } = await cli.pipe(['render', '.', '--out', '.pillar']);
   assert.match(stderr, /has no estate\.yaml; did you mean estate\?/u);
@@ -179,14 +179,14 @@ const WITH_SECRETS = {
 };
 
 test('stand-ins are stable, marked and usable', { skip }, async (t) => {
-  const { render, pillarOf, textOf, save, at, cli } = await setUpEstate(t, WITH_SECRETS);
+  const { render, readPillar, readSls, save, at, cli } = await setUpEstate(t, WITH_SECRETS);
   const output = await render('--minion web-1 --minion web-2');
   const listedPaths = [...output.matchAll(/^ {2}(\S+) \(/gmu)].map(([, name]) => name);
   assert.deepEqual(listedPaths, ['license', 'nginx', 'vault', 'db:port', 'db:users:0:word']);
   const [{ db, nginx, license }, otherDb, firstSls] = [
-    pillarOf('web-1'),
-    pillarOf('web-2').db,
-    textOf('web-1'),
+    readPillar('web-1'),
+    readPillar('web-2').db,
+    readSls('web-1'),
   ];
   assert.deepEqual(nginx, { user: 'www' });
   assert.match(db.admin.previous, /^STANDIN[a-z0-9]{13}$/u);
@@ -216,16 +216,19 @@ test('stand-ins are stable, marked and usable', { skip }, async (t) => {
   assert.ok(cert.checkPrivateKey(createPrivateKey(db.tls.key)) && cert.checkIP('192.0.2.1'));
 
   await render('', 0, cli.spawn);
-  assert.equal(textOf('web-1'), firstSls);
+  assert.equal(readSls('web-1'), firstSls);
 });
 
 test('--secrets supplies values by path or as a nested mapping', async (t) => {
   const secrets =
     'db:port: 5432\r\ndb:users:0:word: one\r\nvault: {db: {word: two}}\r\nnginx:key: three\r\ndb:ssh: {public: four}';
-  const { render, pillarOf } = await setUpEstate(t, { ...WITH_SECRETS, 'secrets.yaml': `\ufeff${secrets}` });
+  const { render, readPillar } = await setUpEstate(t, {
+    ...WITH_SECRETS,
+    'secrets.yaml': `\ufeff${secrets}`,
+  });
   const output = await render('--secrets secrets.yaml --json');
   assert.match(output, /"unknown_shapes":\["license"\]/u);
-  const { db, nginx } = pillarOf('web-1');
+  const { db, nginx } = readPillar('web-1');
   assert.deepEqual(
     [db.port, db.users, db.url, nginx, db.ssh.public],
     [5432, [{ word: 'one' }], 'app:two@db', { user: 'www', key: 'three' }, 'four'],
@@ -233,11 +236,11 @@ test('--secrets supplies values by path or as a nested mapping', async (t) => {
 });
 
 test('COMPATIBILITY=0.4 leaves out the collections, and any other value only gets a warning', async (t) => {
-  const { render, pillarOf, cli } = await setUpEstate(t);
+  const { render, readPillar, cli } = await setUpEstate(t);
   const withCompatibility = (COMPATIBILITY: string) => (args: readonly string[]) =>
     cli.pipe(args, { env: { COMPATIBILITY } });
   assert.match(await render('', 0, withCompatibility('legacy')), /warning: COMPATIBILITY is ignored/u);
-  assert.deepEqual(pillarOf('web-1').colonnade.collections, ['web']);
+  assert.deepEqual(readPillar('web-1').colonnade.collections, ['web']);
   await render('', 0, withCompatibility('0.4'));
-  assert.deepEqual(pillarOf('web-1').colonnade, { bridge: 'ok', master: 'east' });
+  assert.deepEqual(readPillar('web-1').colonnade, { bridge: 'ok', master: 'east' });
 });

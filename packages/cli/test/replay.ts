@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 type RecordedResponse = { status: number; headers: http.IncomingHttpHeaders; body: string };
 export type ReplayProxy = AsyncDisposable & {
   url: string;
-  forget(): void;
+  clear(): void;
   /** Leaves these top-level fields out of the responses from now on. */
   omit(fields: readonly string[]): void;
 };
@@ -39,7 +39,7 @@ export async function startReplayProxy(target: string): Promise<ReplayProxy> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    forget: () => recorded.clear(),
+    clear: () => recorded.clear(),
     omit(fields) {
       omitted = fields;
     },

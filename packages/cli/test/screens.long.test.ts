@@ -66,7 +66,7 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
   for (const [line, expected] of SCREENS)
     test(line, async () => {
       const args = line.replace(/\$([A-Z]+)/u, (_, name) => captured[name] ?? '').split(' ');
-      replay.forget();
+      replay.clear();
       replay.omit(NEW_FIELDS);
       for (const variant of [args, [...args, '--json'], [...args, '--csv']])
         assert.deepEqual(
@@ -86,7 +86,7 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
 
   test('subscription list shows the backlog of each subscriber, and no other service', async () => {
     await waitFor('the event in the inbox', async () => {
-      replay.forget();
+      replay.clear();
       return /DEAD LETTERS\nbilling +shop:order\.\* +inbox +1 +0\n$/u.test(
         await readScreen(['subscription', 'list'], 80),
       );

@@ -16,7 +16,7 @@ const COMMANDS = await loadCommands();
 /** Stub responses, keyed by method and path, such as `GET /masters`. */
 export type StubResponses = Readonly<Record<string, { status?: number; etag?: string; body: unknown }>>;
 export type StubRunResult = {
-  thrown: unknown;
+  error: unknown;
   code: number | undefined;
   /** Standard output. */
   text: string;
@@ -41,7 +41,7 @@ export async function runWithStub(
   responses: StubResponses,
   typed?: string,
 ): Promise<StubRunResult> {
-  const result: StubRunResult = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
+  const result: StubRunResult = { error: undefined, code: undefined, text: '', notes: '', changes: [] };
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
     const requestBody = await readText(request);
@@ -75,7 +75,7 @@ export async function runWithStub(
     const code = await runCommand(session, parsed);
     result.code = typeof code === 'number' ? code : 0;
   } catch (error) {
-    result.thrown = error;
+    result.error = error;
   } finally {
     server.closeAllConnections();
     server.close();

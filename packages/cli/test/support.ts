@@ -21,17 +21,19 @@ export type StepMode = 'pipe' | 'terminal';
 export const MODES: readonly StepMode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
 /** On a terminal, a step that only repeats a read from pipe mode is left to the soak run. */
-const shouldRunStep = ({ reads, types, looks, keep, after }: CliStep): boolean =>
-  !process.argv[1]?.includes('.terminal.long.') || !reads || (types ?? looks ?? keep ?? after) !== undefined;
+const shouldRunStep = ({ readOnly, keystrokes, checkOutput, capture, after }: CliStep): boolean =>
+  !process.argv[1]?.includes('.terminal.long.') ||
+  !readOnly ||
+  (keystrokes ?? checkOutput ?? capture ?? after) !== undefined;
 
 /** The state available to a step: names unique to its mode, and values kept by earlier steps. */
 export type StepContext = {
   mode: StepMode;
   /** Returns a name that the other mode does not use. */
-  own(name: string): string;
+  uniqueName(name: string): string;
   /** The folder for this mode's files. */
   dir: string;
-  kept: Record<string, string>;
+  captured: Record<string, string>;
 };
 
 export type CliStep = {
@@ -39,25 +41,25 @@ export type CliStep = {
   command: string;
   args: (context: StepContext) => readonly string[];
   /** A pattern that the human-readable output must match. */
-  shows: RegExp;
-  /** Replaces `shows` on a terminal, for a read that scripts get in another form. */
-  tells?: RegExp;
+  output: RegExp;
+  /** Replaces `output` on a terminal, for a read that scripts get in another form. */
+  terminalOutput?: RegExp;
   /** The step changes nothing, so pipe mode runs it twice: as text and as JSON. */
-  reads?: true;
+  readOnly?: true;
   code?: number;
   stdin?: string;
   /** The user's input on a terminal. */
-  types?: readonly { expect: string; send: string }[];
+  keystrokes?: readonly { expect: string; send: string }[];
   env?: (context: StepContext) => Record<string, string>;
   /** Set when the output is not a single JSON document, but JSON lines or no JSON at all. */
   json?: 'lines' | 'none';
   /**
    * The response fields that later steps need, keyed by the name to keep them under. For a write,
-   * `shows` must capture the field in a group with its name.
+   * `output` must capture the field in a group with its name.
    */
-  keep?: Readonly<Record<string, string>>;
+  capture?: Readonly<Record<string, string>>;
   /** Makes further assertions about the terminal output. */
-  looks?: (output: string) => void;
+  checkOutput?: (output: string) => void;
   after?: (context: StepContext) => Promise<void>;
 };
 
@@ -76,7 +78,7 @@ export type TestCli = AsyncDisposable & {
   /** Runs on a terminal, in a separate process. */
   terminal(
     args: readonly string[],
-    options?: { types?: CliStep['types']; env?: Record<string, string>; columns?: number },
+    options?: { keystrokes?: CliStep['keystrokes']; env?: Record<string, string>; columns?: number },
   ): Promise<TerminalResult>;
 };
 
@@ -102,11 +104,11 @@ export async function createBundledCli(env: Record<string, string> = {}): Promis
       runInProcess(args, { env: { ...baseEnv, ...extraEnv }, cwd: dir.path, stdin }),
     spawn: (args, { stdin = '', env: extraEnv } = {}) =>
       runInPipe(argv(args), { env: { ...baseEnv, ...extraEnv }, cwd: dir.path, stdin }),
-    terminal: (args, { types, env: extraEnv, columns } = {}) =>
+    terminal: (args, { keystrokes, env: extraEnv, columns } = {}) =>
       runInTerminal(argv(args), {
         env: { ...baseEnv, ...extraEnv },
         cwd: dir.path,
-        ...(types === undefined ? {} : { steps: types }),
+        ...(keystrokes === undefined ? {} : { steps: keystrokes }),
         ...(columns === undefined ? {} : { columns }),
       }),
     [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
@@ -131,7 +133,7 @@ async function createStepContext(
 ): Promise<StepContext> {
   const dir = path.join(cli.dir, mode);
   await mkdir(dir);
-  return { mode, dir, kept: { ...captured }, own: (name) => `${mode}-${name}` };
+  return { mode, dir, captured: { ...captured }, uniqueName: (name) => `${mode}-${name}` };
 }
 
 /**
@@ -142,7 +144,7 @@ export function testSteps(
   cli: () => TestCli,
   steps: readonly CliStep[],
   options: {
-    kept?: (mode: StepMode) => Record<string, string>;
+    captured?: (mode: StepMode) => Record<string, string>;
     skip?: (step: CliStep) => string | false;
   } = {},
 ): void {
@@ -150,7 +152,7 @@ export function testSteps(
     describe(`in a ${mode}`, () => {
       let context: StepContext;
       before(async () => {
-        context = await createStepContext(cli(), mode, options.kept?.(mode));
+        context = await createStepContext(cli(), mode, options.captured?.(mode));
       });
       for (const step of steps.filter(shouldRunStep)) {
         test(step.command, { skip: options.skip?.(step) ?? false }, () => runStep(cli(), step, context));
@@ -166,24 +168,26 @@ async function runStep(cli: TestCli, step: CliStep, context: StepContext): Promi
   const code = step.code ?? 0;
   if (context.mode === 'terminal') {
     // Only a step with typed input needs its own process and terminal.
-    const raw = step.types
-      ? await cli.terminal(args, { types: step.types, env })
+    const raw = step.keystrokes
+      ? await cli.terminal(args, { keystrokes: step.keystrokes, env })
       : await runAsOnTerminal(args, { env: { ...cli.env, ...env }, cwd: cli.dir });
     const result = { ...raw, output: stripVTControlCharacters(raw.output) };
     assert.equal(result.code, code, result.output);
     assert.equal(result.missed, 0, `not asked: ${result.output}`);
-    assert.match(result.output, step.tells ?? step.shows);
-    step.looks?.(result.output);
-    const captured = step.shows.exec(result.output)?.groups;
+    assert.match(result.output, step.terminalOutput ?? step.output);
+    step.checkOutput?.(result.output);
+    const captured = step.output.exec(result.output)?.groups;
     const record =
-      step.keep && !captured ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout) : captured;
+      step.capture && !captured
+        ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout)
+        : captured;
     captureFields(step, context, (field) => record[field]);
   } else {
     const options = { env, ...(step.stdin === undefined ? {} : { stdin: step.stdin }) };
-    if (step.reads) {
+    if (step.readOnly) {
       const result = await cli.pipe(args, options);
       assert.equal(result.code, code, result.stderr);
-      assert.match(result.stdout + result.stderr, step.shows);
+      assert.match(result.stdout + result.stderr, step.output);
       assert.doesNotMatch(
         result.stdout + result.stderr,
         /[\u001b\u009b]/u,
@@ -197,10 +201,10 @@ async function runStep(cli: TestCli, step: CliStep, context: StepContext): Promi
       if (step.json !== 'lines') assert.equal(lines.length, 1, result.stdout);
       const documents = lines.map((line) => toPlain(parseValue(line)) as Record<string, unknown>);
       captureFields(step, context, (field) => documents[0]?.[field]);
-    } else if (!step.reads) {
+    } else if (!step.readOnly) {
       const result = await cli.pipe(args, options);
       assert.equal(result.code, code, result.stderr);
-      assert.match(result.stdout + result.stderr, step.shows);
+      assert.match(result.stdout + result.stderr, step.output);
     }
   }
   await step.after?.(context);
@@ -213,5 +217,6 @@ export async function writePrivateFile(dir: string, name: string, content: strin
 }
 
 function captureFields(step: CliStep, context: StepContext, read: (field: string) => unknown): void {
-  for (const [name, field] of Object.entries(step.keep ?? {})) context.kept[name] = String(read(field));
+  for (const [name, field] of Object.entries(step.capture ?? {}))
+    context.captured[name] = String(read(field));
 }

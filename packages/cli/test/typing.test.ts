@@ -26,8 +26,8 @@ test('a string does not need JSON quotes', async () => {
     assert.ok(changes[0]?.endsWith(`"value":${stored}}`), `${input}: ${changes[0]}`);
   }
   for (const invalidValue of ['{"a":', '["a"', '"a', '', '1e999']) {
-    const { thrown, changes } = await run(['pillar', 'create', 'x', '--root', '--value', invalidValue]);
-    assert.equal((thrown as { code?: unknown }).code, 'value_invalid', invalidValue);
+    const { error, changes } = await run(['pillar', 'create', 'x', '--root', '--value', invalidValue]);
+    assert.equal((error as { code?: unknown }).code, 'value_invalid', invalidValue);
     assert.deepEqual(changes, []);
   }
 });
@@ -44,8 +44,8 @@ test('a lifetime is a number of seconds or a span', async () => {
     const master = await run(['master', 'token', 'create', 'salt', '--token-lifetime', input]);
     assert.match(master.changes[0] ?? '', new RegExp(`"token_lifetime_s":${seconds}\\b`, 'u'));
   }
-  const { thrown } = await run(['token', 'create', 'ann', '--expires-in', 'soon']);
-  assert.match(String(thrown), /not a number of seconds, a span such as/u);
+  const { error } = await run(['token', 'create', 'ann', '--expires-in', 'soon']);
+  assert.match(String(error), /not a number of seconds, a span such as/u);
 });
 
 test('suggests a correction for a mistyped command or option', async () => {
@@ -63,7 +63,7 @@ test('suggests a correction for a mistyped command or option', async () => {
     ['events receive --keyfile key', /unknown option '--keyfile'\s+\(Did you mean --key-file\?\)/u],
     ['events receive', /required option '--key-file <FILE>' not specified/u],
   ] as const) {
-    assert.match(String((await run(line.split(' '))).thrown), hint);
+    assert.match(String((await run(line.split(' '))).error), hint);
   }
 });
 
@@ -76,7 +76,7 @@ test('explains how to pass a secret given on the command line, without repeating
     ['-phunter2', /unknown option '-p…'/u],
     ['-p', /unknown option '-p'/u],
   ] as const) {
-    const message = String((await run(`pillar replace key --base ${rest}`.split(' '))).thrown);
+    const message = String((await run(`pillar replace key --base ${rest}`.split(' '))).error);
     assert.match(message, hint);
     assert.doesNotMatch(message, /hunter2/u);
   }
@@ -90,16 +90,16 @@ test('lists the targets of a pillar that was named without one', async () => {
     { pid: 'p4', tgt_type: 'task', tgt_id: 't1', pillarenv: 'task:t1' },
   ];
   const responses = { ...RESPONSES, 'POST /pillars/search': { body: { items, next_cursor: null } } };
-  const { thrown } = await run(['pillar', 'get', 'motd'], responses);
+  const { error } = await run(['pillar', 'get', 'motd'], responses);
   const suggestions = [
     '--base',
     '--collection shop',
     '--minion web-1 --master salt',
     'p4 instead of the name',
   ];
-  assert.ok(String(thrown).endsWith(['add its target:', ...suggestions].join('\n    ')), String(thrown));
+  assert.ok(String(error).endsWith(['add its target:', ...suggestions].join('\n    ')), String(error));
   const adoptedResponses = { ...RESPONSES, 'GET /pillars/p9': { body: { pid: 'p9' } } };
-  assert.equal((await run(['pillar', 'get', 'p9'], adoptedResponses)).thrown, undefined);
+  assert.equal((await run(['pillar', 'get', 'p9'], adoptedResponses)).error, undefined);
 });
 
 test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {

@@ -44,8 +44,8 @@ test('the file extension decides how a secret is parsed, as for a plain pillar',
   for (const secretFlags of [[], ['--secret']]) {
     for (const file of ['a.json', 'a.JSON', 'a.yaml', 'a.Yml']) {
       const args = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, file), ...secretFlags];
-      const { thrown, changes } = await runWithStub(args, RESPONSES);
-      assert.equal(thrown, undefined);
+      const { error, changes } = await runWithStub(args, RESPONSES);
+      assert.equal(error, undefined);
       assert.equal(extractValue(changes), MAPPING, `${file} ${secretFlags}`);
     }
   }
@@ -86,5 +86,5 @@ test('warns about possible YAML truncation only for secrets', async () => {
 
 test('suggests --as text for a number that exceeds 64 bits', async () => {
   const args = ['pillar', 'create', 'n', '--root', '--value', '12345678901234567890123'];
-  assert.match(String((await runWithStub(args, RESPONSES)).thrown), /--as text/u);
+  assert.match(String((await runWithStub(args, RESPONSES)).error), /--as text/u);
 });

@@ -64,16 +64,16 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await verifyNewIssuers(site, release, installed);
   const cleanupSteps: string[] = [];
   // Drop these hosts before updating the proxies, whose files are the only record of them.
-  for (const host of plan.dropped) {
+  for (const host of plan.droppedHosts) {
     const cleanupStep = await dropHost(site, host, installed);
     if (cleanupStep === undefined) continue;
     // Also print these instructions now, because a later step may fail.
-    site.say(cleanupStep);
+    site.print(cleanupStep);
     cleanupSteps.push(cleanupStep);
   }
   await prepareHosts(site, release);
   if (isUpToDate(site, plan))
-    site.say('nothing to change on the hosts; checking that every process is ready');
+    site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
   await stopSurplus(
     site,
@@ -111,7 +111,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   return [
     ...cleanupSteps,
     ...adviseOnMissingHosts(site),
-    ...(plan.dropped.some((host) => wasServerHost(host, installed))
+    ...(plan.droppedHosts.some((host) => wasServerHost(host, installed))
       ? [
           'A Sentinel has moved. Run "colonnade deploy master ID" for each master, and give it the new colonnade.conf.',
         ]
@@ -155,7 +155,7 @@ export async function provision(site: Installation, canRemove = false): Promise<
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
   // On hosts, this check is part of the preparation.
-  if (site.description.kubernetes) await retry(site, 'MongoDB', () => requireExternalMongodbUsers(site));
+  if (site.config.kubernetes) await retry(site, 'MongoDB', () => requireExternalMongodbUsers(site));
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
   if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }
@@ -201,6 +201,6 @@ const excludeInstances = (instances: readonly Instance[], excluded: readonly Ins
 async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
   for (const instance of surplus) {
     await uninstallInstance(site, instance);
-    site.say(`${instance.host}: stopped ${getInstanceName(instance)}`);
+    site.print(`${instance.host}: stopped ${getInstanceName(instance)}`);
   }
 }

@@ -90,7 +90,7 @@ export async function listMastersLosingKey(
   const uses = await findApiUrl(site)
     .then(async (api) => fetchKeyUses(await signInAsDoctor(site, api), api))
     .catch((error): BridgeKeyUse[] => {
-      site.say(`warning: cannot tell which bridge key each master uses: ${getErrorMessage(error)}`);
+      site.print(`warning: cannot tell which bridge key each master uses: ${getErrorMessage(error)}`);
       return [];
     });
   const findMastersUsing = (ids: ReadonlySet<string>) =>

@@ -8,8 +8,8 @@ import { runOnHost } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
 import { CONFIG_ROOT } from './parts.ts';
 
-/** `isOwn` marks a file that the operator supplied, which `deploy` cannot renew. */
-export type CertificateFile = { name: string; pem: string; isOwn?: boolean };
+/** `isOperatorSupplied` marks a file that the operator supplied, which `deploy` cannot renew. */
+export type CertificateFile = { name: string; pem: string; isOperatorSupplied?: boolean };
 
 const DAY_MS = 86_400_000;
 
@@ -27,7 +27,7 @@ export async function readHostCertificates(site: Installation, host: string): Pr
 export function parseCertificateListing(listing: string, dir: string): CertificateFile[] {
   return Array.from(listing.matchAll(/==> (\S+) <==(.*?)(?===> |$)/gsu), ([, file = '', pem = '']) =>
     existsSync(path.join(dir, 'files', file))
-      ? { name: `files/${file}`, pem, isOwn: true }
+      ? { name: `files/${file}`, pem, isOperatorSupplied: true }
       : { name: `${CONFIG_ROOT}/${file}`, pem },
   );
 }
@@ -55,6 +55,6 @@ export function checkCertificates(files: readonly CertificateFile[], warnDays: n
   const { name, file, is_ca, ends_at_ms } = overdue ?? certificates[0];
   if (overdue === undefined) return `valid for ${daysUntil(new Date(ends_at_ms))} more days`;
   const deployAdvice = is_ca ? `replace the CA (${REPLACE_CA_PAGE})` : 'deploy again to renew it';
-  const advice = file.isOwn ? 'replace that file and deploy again' : deployAdvice;
+  const advice = file.isOperatorSupplied ? 'replace that file and deploy again' : deployAdvice;
   throw new Error(`${name} in ${file.name} is valid until ${new Date(ends_at_ms).toISOString()}: ${advice}`);
 }

@@ -34,7 +34,7 @@ export function listInstalledCredentials(
   return installed
     .filter(({ part, host }) => listPartsOnHost(site, host).includes(part))
     .flatMap((instance) => extractCredentials(instance, instance.files))
-    .filter(({ name }) => site.description.exchange || name !== 'exchange-key')
+    .filter(({ name }) => site.config.exchange || name !== 'exchange-key')
     .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY));
 }
 
@@ -57,11 +57,10 @@ export function compareSecrets(
   const keyIds = listInstalledKeyIds(credentials);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
-  const differs = ({ name, fits }: InstalledCredential) =>
-    secrets.has(name) && !isLeafCertificate(name) && !isRootKeyFile(name) && !fits(secrets.get(name));
+  const differs = ({ name, matches }: InstalledCredential) =>
+    secrets.has(name) && !isLeafCertificate(name) && !isRootKeyFile(name) && !matches(secrets.get(name));
   // The secret may have been lost, or the client may now be public, so ask the operator.
-  const dropsClientSecret =
-    missing.includes(CLIENT_SECRET_FILE) && site.description.sign_in?.people !== undefined;
+  const dropsClientSecret = missing.includes(CLIENT_SECRET_FILE) && site.config.sign_in?.people !== undefined;
   const buildNoteIfMissing = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   return {
     lost: [...missing.filter((name) => !canBeMissing(name)), ...(isKeyLost ? ['root-key'] : [])],

@@ -16,7 +16,7 @@ export type InstalledCredential = {
   /** Undefined if the host has only a hash or a public key. */
   text: string | undefined;
   /** Whether the process's credential matches the given file contents. */
-  fits(text: string): boolean;
+  matches(text: string): boolean;
 };
 
 const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
@@ -81,7 +81,7 @@ export function extractCredentials({ part, host }: Instance, files: FileMap): In
     ...toVerbatimCredential('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
     ...toVerbatimCredential('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
     // This password is stored only in MongoDB's own data, so it cannot be compared.
-    ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, fits: () => true }] : []),
+    ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, matches: () => true }] : []),
     ...(part === 'nats' ? extractNatsKeys(files['nats.conf'] ?? '') : []),
     ...(part === 'redis' ? extractRedisUsers(files['users.acl'] ?? '') : []),
   ];
@@ -96,7 +96,7 @@ export function listInstalledKeyIds(credentials: readonly InstalledCredential[])
 }
 
 function toVerbatimCredential(name: string, text: string | undefined): InstalledCredential[] {
-  return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
+  return text === undefined ? [] : [{ name, text: text.trim(), matches: (other) => other === text.trim() }];
 }
 
 function extractDoctorKey(signInFile: string | undefined): InstalledCredential[] {
@@ -107,7 +107,7 @@ function extractDoctorKey(signInFile: string | undefined): InstalledCredential[]
     {
       name: DOCTOR_KEY,
       text: undefined,
-      fits: (key) => derivePublicKey(Buffer.from(key)) === installedPublicKey,
+      matches: (key) => derivePublicKey(Buffer.from(key)) === installedPublicKey,
     },
   ];
 }
@@ -116,7 +116,7 @@ function extractNatsKeys(config: string): InstalledCredential[] {
   return [...config.matchAll(/# (\S+)\s+\{\s+nkey: "?(\w+)/gu)].map(([, user, publicKey]) => ({
     name: `${user}.nk`,
     text: undefined,
-    fits: (seed) => readUserNkey(seed).publicKey === publicKey,
+    matches: (seed) => readUserNkey(seed).publicKey === publicKey,
   }));
 }
 
@@ -125,7 +125,7 @@ function extractRedisUsers(acl: string): InstalledCredential[] {
     ([, user, hash]) => ({
       name: `redis-${user}`,
       text: undefined,
-      fits: (password: string) => sha256(password) === hash,
+      matches: (password: string) => sha256(password) === hash,
     }),
   );
   const masters = [...acl.matchAll(/^user master-([\w.-]+) .*/gmu)].flatMap(([line, id]) =>

@@ -253,7 +253,10 @@ function parseYaml(file: string, text: string): unknown {
 function assertNoYamlMistake(file: string, text: string, errorOffset?: number): void {
   const mistake = findYamlMistake(text, errorOffset);
   if (mistake !== undefined)
-    throw createReadError(file, `${mistake.what} (line ${text.slice(0, mistake.offset).split('\n').length})`);
+    throw createReadError(
+      file,
+      `${mistake.message} (line ${text.slice(0, mistake.offset).split('\n').length})`,
+    );
 }
 
 function createReadError(file: string, reason: string): ColonnadeError {

@@ -72,9 +72,7 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
     checkExternalMongodb(site),
     checkSealing(site),
     checkStandbys(site),
-    runners.length > 1 && !site.description.kubernetes
-      ? runCheck('hooks', () => compareHooks(site, runners))
-      : [],
+    runners.length > 1 && !site.config.kubernetes ? runCheck('hooks', () => compareHooks(site, runners)) : [],
     ...filterReachable(site, site.hosts).flatMap((host) => [
       runCheck(`clock of ${host}`, () => checkClock(site, host)),
       runCheck(`disk of ${host}`, () => checkDisk(site, host)),
@@ -84,7 +82,7 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
         checkCertificates(await readHostCertificates(site, host), CERTIFICATE_WARNING_DAYS),
       ),
     ]),
-    site.description.kubernetes
+    site.config.kubernetes
       ? runCheck('certificates', () => checkCertificates(readLocalCertificates(), CERTIFICATE_WARNING_DAYS))
       : [],
     checkBackups(site, streams),
@@ -105,7 +103,7 @@ async function checkProcess(
   const startMs = performance.now();
   const probeFinding = await runCheck(check, () => probeInstance(site, instance));
   const finding = withDuration(probeFinding, performance.now() - startMs, timeoutMs);
-  if (!finding.ok && !site.description.kubernetes)
+  if (!finding.ok && !site.config.kubernetes)
     return [{ ...finding, detail: `${finding.detail}. ${await describeProcessState(site, instance)}` }];
   if (!isNats(part) || !finding.ok) return [finding];
   const version = await runCheck(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
@@ -154,7 +152,7 @@ export function checkStream(site: Installation, stream: StreamInfo): string {
 }
 
 async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
-  const api = site.description.kubernetes
+  const api = site.config.kubernetes
     ? `http://${listAddresses(site, 'pillar-api')[0]}`
     : await findApiUrl(site);
   const signedInSite = signInAsDoctor(site, api);
@@ -176,19 +174,19 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
     }),
   ]);
   findings.push(...(await issuers), ...(await bridgeKeys), ...(await problems));
-  const maxDays = site.description.sign_in?.max_token_days;
+  const maxDays = site.config.sign_in?.max_token_days;
   if (maxDays === undefined || tokens === undefined) return findings;
   return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];
 }
 
 export function checkRedisUsers(
-  site: Pick<Installation, 'description'>,
+  site: Pick<Installation, 'config'>,
   masters: readonly Master[],
   users: readonly string[],
 ): string {
   const missing = masters.map(({ id }) => id).filter((id) => !users.includes(`master-${id}`));
   if (missing.length === 0) return 'every master has one';
-  const fix = site.description.kubernetes
+  const fix = site.config.kubernetes
     ? 'run "colonnade deploy master ID" and "colonnade deploy files DIR", then "kubectl apply -k DIR"'
     : 'run "colonnade deploy master ID"';
   throw new Error(`no Redis user for ${missing.join(', ')}: ${fix}`);
@@ -228,7 +226,7 @@ function checkTokens(
 
 /** Warns if a protected root key still has a plain copy in `secrets`. */
 export function checkPlainKeys(site: Installation): DoctorFinding[] {
-  const command = site.description.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
+  const command = site.config.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
   return listLeftoverPlainKeys(site).map((name) => ({
     check: 'root key',
     ok: true,

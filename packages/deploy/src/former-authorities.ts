@@ -45,7 +45,7 @@ export function requireLastStepApplied(
 ): void {
   if (!renewed.some(isCaCertificateFile)) return;
   const outdatedCredential = credentials.find(
-    ({ name, fits }) => name.endsWith('.crt') && !fits(secrets.find(name) ?? ''),
+    ({ name, matches }) => name.endsWith('.crt') && !matches(secrets.find(name) ?? ''),
   );
   if (outdatedCredential === undefined) return;
   throw new ColonnadeError(

@@ -22,7 +22,7 @@ type CallerContext = {
   version: string;
   signal: AbortSignal;
   /** Prints a progress message for the operator. */
-  say(text: string): void;
+  print(text: string): void;
   /** The file passed to `--recovery-key`. */
   recoveryKey?: string | undefined;
   /**
@@ -34,12 +34,12 @@ type CallerContext = {
 
 /** A parsed colonnade.yaml, its secrets, and the values derived from them. */
 export type Installation = CallerContext & {
-  description: DeployConfig;
+  config: DeployConfig;
   /** The folder that contains colonnade.yaml. */
   dir: string;
   secrets: SecretsFolder;
   /** The root keys decrypted so far, keyed by their names in `secrets`. They are never written to disk. */
-  openedKeys: Map<string, string>;
+  decryptedKeys: Map<string, string>;
   /** Empty with Kubernetes. */
   hosts: readonly string[];
   ports: Ports;
@@ -69,7 +69,7 @@ export type HostFacts = {
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;
   /** For each image that could not be pulled, the one that the host uses instead. */
-  keptImages?: Readonly<Record<string, string>>;
+  fallbackImages?: Readonly<Record<string, string>>;
   /** The programs that `deploy` supplies because the host lacks its own. */
   shipped?: readonly (PinnedProgram & { isUnpacked: boolean })[];
 };
@@ -110,10 +110,10 @@ export function openInstallation(
   const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets, config.kubernetes);
   return {
     ...caller,
-    description: config,
+    config,
     dir,
     secrets,
-    openedKeys: new Map(),
+    decryptedKeys: new Map(),
     hosts,
     ports,
     facts: new Map(),
@@ -126,8 +126,8 @@ export function openInstallation(
 /** Pods cannot share a SQLite file, so Kubernetes uses MongoDB at every size. */
 export const usesSqlite = ({ hosts }: Installation): boolean => hosts.length === 1;
 
-export const isBootstrapTokenRetired = ({ description }: Installation): boolean =>
-  description.sign_in?.retire_bootstrap_token === true;
+export const isBootstrapTokenRetired = ({ config }: Installation): boolean =>
+  config.sign_in?.retire_bootstrap_token === true;
 
 /** By default, stateless parts run on every host. */
 export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pillar-merger'].includes(part);
@@ -135,16 +135,16 @@ export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pil
 const DEFAULT_COUNTS: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
 
 /** The host of each process of a part, so a host with several mergers appears several times. */
-function getPlacement({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
-  if (part === 'exchange' && !description.exchange) return [];
-  if (part === 'mongodb' && description.mongodb !== undefined) return [];
+function getPlacement({ config, hosts, isCluster }: Installation, part: Part): readonly string[] {
+  if (part === 'exchange' && !config.exchange) return [];
+  if (part === 'mongodb' && config.mongodb !== undefined) return [];
   if (part === 'sentinel' && !isCluster) return [];
-  const configured = isService(part) ? description.instances?.[part] : undefined;
+  const configured = isService(part) ? config.instances?.[part] : undefined;
   const defaultCount = isCluster ? (DEFAULT_COUNTS[part] ?? 3) : 1;
   const length = typeof configured === 'number' ? configured : defaultCount;
-  if (description.kubernetes !== undefined) {
+  if (config.kubernetes !== undefined) {
     if (part === 'proxy') return [];
-    const service = `${part}.${description.kubernetes}.svc`;
+    const service = `${part}.${config.kubernetes}.svc`;
     return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
   }
   if (configured !== undefined) return assignHosts(configured, hosts);
@@ -152,10 +152,7 @@ function getPlacement({ description, hosts, isCluster }: Installation, part: Par
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
 
-function getEventsPlacement({
-  description: { kubernetes, instances },
-  hosts,
-}: Installation): readonly string[] {
+function getEventsPlacement({ config: { kubernetes, instances }, hosts }: Installation): readonly string[] {
   return kubernetes ? [`${EVENTS_WORKLOAD}.${kubernetes}.svc`] : assignHosts(instances?.events ?? [], hosts);
 }
 
@@ -166,15 +163,15 @@ export const listHosts = (site: Installation, part: Part): readonly string[] => 
 
 /** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
 export function getMinReplicas(site: Installation, workload: Workload): number {
-  const { instances = {} } = site.description;
+  const { instances = {} } = site.config;
   if (workload === EVENTS_WORKLOAD) return Number(instances.events);
   return isStateless(workload)
     ? Number((isService(workload) && instances[workload]) || (site.isCluster ? 2 : 1))
     : listHosts(site, workload).length;
 }
 
-export const hasEventsWorkload = ({ description }: Installation): boolean =>
-  description.instances?.events !== undefined;
+export const hasEventsWorkload = ({ config }: Installation): boolean =>
+  config.instances?.events !== undefined;
 
 /** Adds the workload for events, if there is one, after pillar-api. */
 export const listWorkloads = <Name extends string>(
@@ -189,8 +186,8 @@ export const listWorkloads = <Name extends string>(
 export const getPublicHostname = ({ url }: Installation): string =>
   new URL(url).hostname.replace(/^\[|\]$/gu, '');
 
-export const getInstancePort = ({ ports, description }: Installation, { part, copy }: Instance): number =>
-  copy === undefined || description.kubernetes ? ports[part] : getExtraInstancePort(ports, part, copy);
+export const getInstancePort = ({ ports, config }: Installation, { part, copy }: Instance): number =>
+  copy === undefined || config.kubernetes ? ports[part] : getExtraInstancePort(ports, part, copy);
 
 /** The settings that distinguish an extra process on a host from the others that share its files. */
 export function getInstanceEnv(site: Installation, instance: Instance): Record<string, string> {
@@ -234,8 +231,8 @@ export const getAccount = (site: Installation, part: Part): Part =>
 export const getStateDir = (site: Installation, part: Part): string =>
   `${STATE_ROOT}/${getAccount(site, part)}`;
 
-export const getImage = ({ description }: Installation, part: Part): string | undefined =>
-  isService(part) ? description.image : (description.images[part] ?? SERVER_PROGRAMS[part].image);
+export const getImage = ({ config }: Installation, part: Part): string | undefined =>
+  isService(part) ? config.image : (config.images[part] ?? SERVER_PROGRAMS[part].image);
 
 /**
  * Whether a part is stopped with SIGKILL. During a graceful shutdown, nats-server 2.15 can acknowledge an audit record

@@ -21,7 +21,7 @@ import { getErrorMessage, shellQuote } from './text.ts';
 /** Lists the issuers in colonnade.yaml that no host has yet. */
 export function listNewIssuers(site: Installation, installed: readonly InstalledInstance[]): string[] {
   const installedIssuers = installed.flatMap(({ files }) => listIssuers(parseSignInFile(files['sign-in'])));
-  return listIssuers(site.description.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
+  return listIssuers(site.config.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
 }
 
 /**
@@ -48,7 +48,7 @@ export async function verifyNewIssuers(
           throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
         },
       );
-      site.say(`${host}: ${part} can use ${newIssuers.join(', ')}`);
+      site.print(`${host}: ${part} can use ${newIssuers.join(', ')}`);
     }
   }
 }
@@ -75,5 +75,5 @@ export async function checkIssuers(
       if (failing.length > 0) throw new Error(`${describeIssuerFailures(failing)}. ${ISSUER_ADVICE}`);
       return `${[...new Set(states.map(({ service }) => service))].sort().join(' and ')} can read its keys`;
     });
-  return await Promise.all(listIssuers(site.description.sign_in).map(checkIssuer));
+  return await Promise.all(listIssuers(site.config.sign_in).map(checkIssuer));
 }

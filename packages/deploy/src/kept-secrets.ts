@@ -28,7 +28,7 @@ export function assertRootKeyNotLost(site: Installation, wasWritten: boolean): v
   const hadOldKey = secrets.find(USED_SECRETS_FILE)?.split('\n').includes('old-root-key.id');
   if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
-  const key = site.description.root_key === undefined ? 'root-key' : 'root-key.age';
+  const key = site.config.root_key === undefined ? 'root-key' : 'root-key.age';
   const [missing, kind] = existsSync(secrets.path(''))
     ? [secrets.path(key), 'file']
     : [`the folder ${secrets.path('')}`, 'folder'];
@@ -43,7 +43,7 @@ export function assertRootKeyNotLost(site: Installation, wasWritten: boolean): v
  * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
  */
 export function withSecretTracking<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
-  const { secrets, say } = site;
+  const { secrets, print } = site;
   const listSecrets = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(USED_SECRETS_FILE)?.split('\n');
   const before = listSecrets();
@@ -66,7 +66,7 @@ export function withSecretTracking<T>(site: Installation, renewed: readonly stri
   }
   // This folder was created by an earlier release or by `apply`.
   if (used === undefined && before.includes('redis-merger') && created.length > 0 && !isRootKeyUnused(site))
-    say(
+    print(
       `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );
   secrets.put(USED_SECRETS_FILE, listSecrets().join('\n'));

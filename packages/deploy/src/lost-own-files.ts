@@ -59,7 +59,7 @@ export function listLostOperatorFiles(
 /** Prints the files that `apply` will remove from the hosts. */
 export function reportLostOperatorFiles(site: Installation, installed: readonly InstalledInstance[]): void {
   for (const { name } of listLostOperatorFiles(site, installed))
-    site.say(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
+    site.print(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
 }
 
 /** Writes files next to colonnade.yaml. They may hold credentials, so only their owner can read them. */

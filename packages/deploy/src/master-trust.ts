@@ -24,7 +24,7 @@ export function listMastersWithOldCa({ secrets }: Installation): string[] {
 /** Tells the operator how to update each master that has an old CA. */
 export function warnAboutOldCa(site: Installation): void {
   for (const id of listMastersWithOldCa(site))
-    site.say(
+    site.print(
       `warning: the master ${id} has an earlier CA, and will get no pillars once the Redis certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
     );
 }

@@ -42,24 +42,24 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   const { secrets } = site;
   const bridgeKey = findMasterBridgeKey(site, id);
   await recordMissingHosts(site);
-  if (!site.description.kubernetes) await assertOtherUsersUnchanged(site, id);
+  if (!site.config.kubernetes) await assertOtherUsersUnchanged(site, id);
   const isComplete = CREDENTIAL_FILES.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
-  if (!isComplete || !site.description.kubernetes) await ensureCredentials(site, id);
+  if (!isComplete || !site.config.kubernetes) await ensureCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   warnAboutRejectedCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
-    site.say(
+    site.print(
       `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
     );
   secrets.put(`masters/${id}/colonnade.conf`, renderSaltConfig(site, id, bridgeKey));
-  if (site.description.kubernetes) {
-    site.say(
+  if (site.config.kubernetes) {
+    site.print(
       'Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply", within about two minutes',
     );
-    if (!site.description.outside?.bridge)
-      site.say(
+    if (!site.config.outside?.bridge)
+      site.print(
         `${id} can only connect from inside the cluster. If it runs elsewhere, add "outside: {bridge: {address: NAME, allow: [RANGE]}}" to colonnade.yaml, and run this command again`,
       );
   } else {
@@ -67,7 +67,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     for (const redis of filterReachable(site, listInstances(site, ['redis'])))
       await replaceFiles(site, redis, files);
     await retry(site, 'Redis', () => provisionRedis(site));
-    for (const advice of adviseOnMissingHosts(site)) site.say(advice);
+    for (const advice of adviseOnMissingHosts(site)) site.print(advice);
   }
   return secrets.path(`masters/${id}`);
 }
@@ -172,10 +172,7 @@ export async function assertNoMasterLockedOut(
  * Without that file, it is sealed if the installation has a key.
  * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
-export function findMasterBridgeKey(
-  { secrets, description }: Installation,
-  master: string,
-): string | undefined {
+export function findMasterBridgeKey({ secrets, config }: Installation, master: string): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
   const existingConf = secrets.find(`masters/${master}/colonnade.conf`);
   if (existingConf === undefined) return publicKey;
@@ -183,7 +180,7 @@ export function findMasterBridgeKey(
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${formatRecoverHint(description.kubernetes)}`,
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${formatRecoverHint(config.kubernetes)}`,
   );
 }
 

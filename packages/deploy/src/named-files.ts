@@ -27,14 +27,14 @@ export function requireReferencedFiles(site: Installation, advice: string): void
     );
 }
 
-function listReferencedFiles({ description }: Installation, service: Service): string[] {
+function listReferencedFiles({ config }: Installation, service: Service): string[] {
   // Skip names that continue with a shell variable, which cannot be resolved here.
   const pattern = new RegExp(`(?<=${getConfigDir(service)}/)[\\w.-]+(?![\\w.$-])`, 'gu');
-  const settings = { ...description.settings.all, ...description.settings[service] };
+  const settings = { ...config.settings.all, ...config.settings[service] };
   const isGenerated = (file: string) =>
     (GENERATED_FILE_PATTERN.test(file) || isCredentialFile(service, file)) &&
     !(toFileSettingName(file) in settings);
-  const referencedFiles = [...new Set(JSON.stringify(description).match(pattern))];
+  const referencedFiles = [...new Set(JSON.stringify(config).match(pattern))];
   return referencedFiles
     .filter((file) => !isGenerated(file))
     .map((file) => getOperatorFilePath(service, file));

@@ -22,7 +22,7 @@ export function writeClientConfigs(site: Installation): void {
   writePrivateFile(path.join(site.dir, 'cli.env'), renderCliEnv(site));
   const file = path.join(site.dir, 'prometheus.yaml');
   if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEADER))
-    site.say(`${file} was not written by Colonnade, so it is left unchanged`);
+    site.print(`${file} was not written by Colonnade, so it is left unchanged`);
   else replaceFileSync(file, renderScrapeConfig(site), { mode: 0o644 });
 }
 

@@ -72,12 +72,12 @@ export { MIN_CLUSTER_NATS_VERSION } from '@colonnade/contracts';
  * only once, so it gets patches only if these versions are raised.
  */
 export const SERVER_PROGRAMS = {
-  nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
-  exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
-  mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0.38' },
-  redis: { program: 'redis-server', least: '7.0', image: 'redis:7.4.12' },
-  sentinel: { program: 'redis-server', least: '7.0', image: 'redis:7.4.12' },
-  proxy: { program: 'haproxy', least: '2.4', image: 'haproxy:3.2.26' },
+  nats: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.3-alpine' },
+  exchange: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.3-alpine' },
+  mongodb: { program: 'mongod', minVersion: '5.0', image: 'mongo:8.0.38' },
+  redis: { program: 'redis-server', minVersion: '7.0', image: 'redis:7.4.12' },
+  sentinel: { program: 'redis-server', minVersion: '7.0', image: 'redis:7.4.12' },
+  proxy: { program: 'haproxy', minVersion: '2.4', image: 'haproxy:3.2.26' },
 } as const;
 
 export const CONFIG_ROOT = '/etc/colonnade';

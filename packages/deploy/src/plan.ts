@@ -53,20 +53,20 @@ export type DeploymentPlan = {
   /** The files in `secrets` whose value on the hosts will change, including the renewed ones. */
   replaced: readonly string[];
   /** Hosts that are no longer in colonnade.yaml. */
-  dropped: readonly string[];
+  droppedHosts: readonly string[];
   /** Hosts whose audit log stops, and is then left out of searches and backups. */
   abandonedLogs: readonly string[];
   /** Masters that cannot verify the new Redis certificates. */
-  cutOff: readonly string[];
+  mastersLosingTrust: readonly string[];
   /** Masters that may still use a bridge key that the mergers will no longer have. */
-  losingKey: readonly string[];
+  mastersLosingKey: readonly string[];
   /** Servers that will briefly lose their majority, because they restart while one of the three members is down. */
-  interrupted: readonly string[];
+  interruptedServers: readonly string[];
 };
 
 /** @throws ColonnadeError `misconfigured` for a Kubernetes installation */
 export function requireHosts(site: Installation): void {
-  if (!site.description.kubernetes) return;
+  if (!site.config.kubernetes) return;
   throw new ColonnadeError(
     'misconfigured',
     'this command needs "hosts". With Kubernetes, run "colonnade deploy files DIR", then "kubectl apply -k DIR"',
@@ -84,7 +84,7 @@ export async function planDeployment(
   renewed: readonly string[] = [],
 ): Promise<DeploymentPlan> {
   requireHosts(site);
-  site.say(`checking ${site.hosts.join(', ')}`);
+  site.print(`checking ${site.hosts.join(', ')}`);
   await recordMissingHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
@@ -111,7 +111,7 @@ export async function planDeployment(
     );
   }
   for (const { name, outcome } of notes)
-    if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
+    if (!renewed.includes(name)) site.print(`${site.secrets.path(name)} is missing: ${outcome}`);
   requireReferencedFiles(
     site,
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
@@ -133,13 +133,13 @@ export async function planDeployment(
     installed,
     renewed,
     replaced,
-    dropped: droppedHosts,
+    droppedHosts,
     abandonedLogs,
-    cutOff: mastersLosingTrust,
-    losingKey: mastersLosingKey,
-    interrupted: [],
+    mastersLosingTrust,
+    mastersLosingKey,
+    interruptedServers: [],
   };
-  return { ...plan, interrupted: await listInterruptedServers(site, plan) };
+  return { ...plan, interruptedServers: await listInterruptedServers(site, plan) };
 }
 
 /**
@@ -188,30 +188,32 @@ async function listInterruptedServers(site: Installation, plan: DeploymentPlan):
  */
 export function buildConfirmationPrompt({
   replaced,
-  dropped,
+  droppedHosts,
   abandonedLogs,
-  cutOff,
-  losingKey,
-  interrupted,
+  mastersLosingTrust,
+  mastersLosingKey,
+  interruptedServers,
 }: DeploymentPlan): string | undefined {
   const steps = [
     ...(replaced.length > 0
       ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
       : []),
-    ...(dropped.length > 0 ? [`stop ${dropped.join(', ')} and delete Colonnade there`] : []),
+    ...(droppedHosts.length > 0 ? [`stop ${droppedHosts.join(', ')} and delete Colonnade there`] : []),
     ...(abandonedLogs.length > 0
       ? [`leave the audit records on ${abandonedLogs.join(', ')} out of searches and backups`]
       : []),
-    ...(cutOff.length > 0
-      ? [`give Redis a certificate that ${cutOff.join(', ')} cannot check without the new ca.crt`]
+    ...(mastersLosingTrust.length > 0
+      ? [`give Redis a certificate that ${mastersLosingTrust.join(', ')} cannot check without the new ca.crt`]
       : []),
-    ...(losingKey.length > 0
+    ...(mastersLosingKey.length > 0
       ? [
-          `drop a bridge key that ${losingKey.join(', ')} may still need to get pillars (update the masters first)`,
+          `drop a bridge key that ${mastersLosingKey.join(', ')} may still need to get pillars (update the masters first)`,
         ]
       : []),
-    ...(interrupted.length > 0
-      ? [`restart ${interrupted.join(', ')} while a host is missing, which interrupts the installation`]
+    ...(interruptedServers.length > 0
+      ? [
+          `restart ${interruptedServers.join(', ')} while a host is missing, which interrupts the installation`,
+        ]
       : []),
   ];
   return steps.length > 0 ? steps.join(', and ') : undefined;
@@ -240,13 +242,17 @@ export async function listDeploymentChanges(
   return [
     ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
     ...plan.replaced.map((what) => ({ where: 'secrets', what, change: 'replace on the hosts (asks first)' })),
-    ...plan.dropped.map((where) => ({ where, what: 'all parts', change: 'stop and delete (asks first)' })),
-    ...plan.cutOff.map((where) => ({
+    ...plan.droppedHosts.map((where) => ({
+      where,
+      what: 'all parts',
+      change: 'stop and delete (asks first)',
+    })),
+    ...plan.mastersLosingTrust.map((where) => ({
       where,
       what: 'ca.crt',
       change: 'cannot check the new certificate of Redis (asks first)',
     })),
-    ...plan.losingKey.map((where) => ({
+    ...plan.mastersLosingKey.map((where) => ({
       where,
       what: 'bridge_key',
       change: 'may still use a key that is being dropped (asks first)',
@@ -288,7 +294,7 @@ function listProcessChanges(
 
 /** Whether the reachable hosts already match colonnade.yaml. The secrets must exist. */
 export const isUpToDate = (site: Installation, plan: DeploymentPlan): boolean =>
-  [plan.dropped, listSurplusInstances(site, plan.installed), listProcessChanges(site, plan)].every(
+  [plan.droppedHosts, listSurplusInstances(site, plan.installed), listProcessChanges(site, plan)].every(
     ({ length }) => length === 0,
   );
 
@@ -302,7 +308,7 @@ const SETTINGS_FILES = ['start', 'sign-in'];
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function describeInstanceChange(
-  { files, wanted: desiredDigest, reloads }: DesiredState,
+  { files, digest: desiredDigest, canReload }: DesiredState,
   current: InstalledInstance | undefined,
 ): string | undefined {
   if (current === undefined) return 'install';
@@ -314,7 +320,7 @@ export function describeInstanceChange(
   const removed = Object.keys(currentFiles).filter((name) => !Object.hasOwn(desiredFiles, name));
   if (current.started === desiredDigest)
     return changed.length + removed.length > 0 ? `update ${[...changed, ...removed].join(', ')}` : undefined;
-  if (reloads)
+  if (canReload)
     return `reload: its ${changed.some((name) => name.endsWith('.crt')) ? 'certificate' : 'rights'} changed`;
   const changedLabels = new Set(
     changed.map((name) => (SETTINGS_FILES.includes(name) ? 'its settings' : name)),

@@ -46,7 +46,7 @@ export async function recoverFiles(
   const operatorFiles = listLostOperatorFiles(site, installed);
   writeOperatorSuppliedFiles(site, operatorFiles);
   for (const { name } of operatorFiles) {
-    site.say(`recovered ${name}`);
+    site.print(`recovered ${name}`);
     recovered.push(name);
   }
   const { lost, changed } = compareSecrets(site, credentials);

@@ -11,7 +11,7 @@ const REPORT_INTERVAL_MS = 20_000;
  * @throws ColonnadeError `unavailable` with the last error; a `misconfigured` error from `work` is rethrown immediately
  */
 export async function retry<T>(
-  { say, signal }: Installation,
+  { print, signal }: Installation,
   label: string,
   work: () => Promise<T>,
   getDetails = async () => '',
@@ -21,11 +21,13 @@ export async function retry<T>(
   let lastReportMs = performance.now();
   const onFailure = async (error: unknown): Promise<void> => {
     if (performance.now() - lastReportMs < REPORT_INTERVAL_MS) return;
-    say(await explain(error));
+    print(await explain(error));
     lastReportMs = performance.now();
   };
   try {
-    return await retryFor({ limitMs: TIMEOUT_MS, pause: 500, signal, isTransient, onFailure }, () => work());
+    return await retryFor({ timeoutMs: TIMEOUT_MS, pause: 500, signal, isTransient, onFailure }, () =>
+      work(),
+    );
   } catch (error) {
     if (!isTransient(error) || signal.aborted) throw error;
     throw new ColonnadeError('unavailable', `gave up ${await explain(error)}`);
@@ -48,7 +50,7 @@ export async function tryUntilTimeout(
 ): Promise<string | undefined> {
   let failure: string | undefined;
   // The last attempt begins after the limit, so that `work` gets all of that time.
-  await poll({ limitMs: limitMs + intervalMs, pause: intervalMs, signal }, async () => {
+  await poll({ timeoutMs: limitMs + intervalMs, pause: intervalMs, signal }, async () => {
     failure = await work().then(() => undefined, getErrorMessage);
     return failure === undefined;
   });

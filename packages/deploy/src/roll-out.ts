@@ -98,8 +98,8 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
         if (await installInstance(site, instance, computeDesiredState(site, instance, release)))
           started.push(getInstanceName(instance));
       const unchanged = hostInstances.map(getInstanceName).filter((name) => !started.includes(name));
-      if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
-      if (unchanged.length > 0) site.say(`${host}: starting or waiting for ${unchanged.join(', ')}`);
+      if (started.length > 0) site.print(`${host}: started ${started.join(', ')}`);
+      if (unchanged.length > 0) site.print(`${host}: starting or waiting for ${unchanged.join(', ')}`);
     }),
   );
 }
@@ -112,7 +112,7 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
 async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: Rollout) {
   const limitMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
   if (suspects.length > 0 && limitMs > 0)
-    site.say(`waiting for ${suspects.map(describeInstance).join(', ')}`);
+    site.print(`waiting for ${suspects.map(describeInstance).join(', ')}`);
   const failures = await Promise.all(
     suspects.map((instance) => tryUntilTimeout(site, limitMs, () => assertWorking(site, instance))),
   );
@@ -121,7 +121,7 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
     const desired = computeDesiredState(site, instance, rollout.release);
     if (!(await installInstance(site, instance, desired))) await restartInstance(site, instance);
     const failure = failures[suspects.indexOf(instance)];
-    site.say(
+    site.print(
       `${instance.host}: restarted ${getInstanceName(instance)} out of turn, because it stayed unready (${failure})`,
     );
   }
@@ -138,18 +138,18 @@ async function updateAndWait(site: Installation, instance: Instance, rollout: Ro
   const current = findInstalled(rollout.installed, instance);
   const desired = computeDesiredState(site, instance, rollout.release, current);
   const waitsForServices =
-    !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.wanted;
+    !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.digest;
   const services = waitsForServices ? filterReachable(site, listInstances(site, SERVICES)) : [];
   const working = await filterAsync(services, (service) => isWorking(site, service));
   const action = await updateInstance(site, instance, desired, current);
   if (action === undefined) return;
   await waitUntilReady(site, instance);
-  site.say(`${instance.host}: ${action} ${getInstanceName(instance)}`);
+  site.print(`${instance.host}: ${action} ${getInstanceName(instance)}`);
   await Promise.all(
     working.map(async (service) => {
       const failure = await tryUntilTimeout(site, RECOVERY_TIMEOUT_MS, () => probeInstance(site, service));
       if (failure !== undefined)
-        site.say(`warning: ${describeInstance(service)} has not recovered yet (${failure})`);
+        site.print(`warning: ${describeInstance(service)} has not recovered yet (${failure})`);
     }),
   );
 }
@@ -171,7 +171,7 @@ function isWorking(site: Installation, instance: Instance): Promise<boolean> {
 }
 
 function isOutdated(site: Installation, instance: Instance, { release, installed }: Rollout): boolean {
-  return findInstalled(installed, instance)?.started !== computeDesiredState(site, instance, release).wanted;
+  return findInstalled(installed, instance)?.started !== computeDesiredState(site, instance, release).digest;
 }
 
 async function filterAsync(

@@ -27,7 +27,7 @@ export function warnAboutRejectedCa(site: Installation): void {
     ...servers.flatMap((name) => findChainProblems(secrets, `${name}.crt`, secrets.find(`${name}.crt`))),
   ]);
   if (problems.size > 0)
-    site.say(
+    site.print(
       `warning: masters with Salt 3008 will get no pillars, because its Python rejects these files in ${secrets.path('')}: ${[...problems].join('; ')}. Reissue them as described in docs/operate/install.md#certificates`,
     );
 }

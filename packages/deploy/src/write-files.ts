@@ -45,7 +45,7 @@ export function writeDeploymentFiles(
   if (!isGenerated && existsSync(dir) && readdirSync(dir).length > 0) {
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
-  const { kubernetes } = site.description;
+  const { kubernetes } = site.config;
   assertRootKeyNotLost(site, isGenerated);
   checkRootKeys(site);
   const isNew = isRootKeyUnused(site) || !ROOT_KEY_NAMES.some((name) => hasRootKey(site, name));
@@ -55,7 +55,7 @@ export function writeDeploymentFiles(
   // On hosts, `deploy apply` may put the key to use before this command runs again.
   if (isNew && kubernetes !== undefined) site.secrets.put(UNUSED_KEY_ID_FILE, keyId);
   if (isNew)
-    site.say(
+    site.print(
       `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
     );
   const files = withSecretTracking(site, renewed, () => {
@@ -82,7 +82,7 @@ export function writeDeploymentFiles(
   warnAboutRejectedCa(site);
   // Only warn, because the operator's own tools may supply the file.
   for (const name of listMissingReferencedFiles(site))
-    site.say(`warning: colonnade.yaml names ${name}, which is missing`);
+    site.print(`warning: colonnade.yaml names ${name}, which is missing`);
   return files.length;
 }
 
@@ -92,7 +92,7 @@ function warnAboutUnknownKey(site: Installation, gitops: string): void {
   if (!existsSync(file)) return;
   const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
   if (id === undefined || readRecordedKeyIds(site).includes(id)) return;
-  site.say(
+  site.print(
     `warning: ${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of. Unless you meant to replace that installation, do not commit or apply these files: undo the changes, restore its "secrets" folder, and run this command again`,
   );
 }

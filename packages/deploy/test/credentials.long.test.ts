@@ -23,7 +23,7 @@ function open(hosts: string) {
   return openInstallation(file, {
     version: '1',
     signal: new AbortController().signal,
-    say() {},
+    print() {},
     createSecrets: true,
   });
 }

@@ -46,7 +46,7 @@ test('gives only the reasons of a service that is not ready', () => {
 });
 
 test('advises only "deploy master" for a master without a Redis user', () => {
-  const site = { description: {} } as Installation;
+  const site = { config: {} } as Installation;
   const masters = ['east', 'west'].map((id) => ({ id, token_ids: [] }));
   assert.throws(() => checkRedisUsers(site, masters, ['master-east']), {
     message: 'no Redis user for west: run "colonnade deploy master ID"',
@@ -54,7 +54,7 @@ test('advises only "deploy master" for a master without a Redis user', () => {
 });
 
 test("fails above 80 % of a stream that refuses messages when full, with health's advice", () => {
-  const site = { hosts: ['a'], description: {} } as unknown as Installation;
+  const site = { hosts: ['a'], config: {} } as unknown as Installation;
   const check = (name: string, bytes: number) =>
     checkStream(site, { config: { name, max_bytes: 100 }, state: { bytes } } as StreamInfo);
   assert.equal(check('AUDIT', 80), '1 of 1 copy, 80 % full');

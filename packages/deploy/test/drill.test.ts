@@ -44,7 +44,7 @@ async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void
   const site = openInstallation(description, {
     version: '0',
     signal: stop.signal,
-    say() {},
+    print() {},
     createSecrets: true,
   });
   const dir = path.join(temp.path, 'backup');
@@ -66,7 +66,7 @@ async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void
 
 test('an unusable temporary folder fails the test restore but keeps the proof', needsNats, async (t) => {
   const { site, dir, isProven } = await prepare(t);
-  site.say = () => {
+  site.print = () => {
     process.env.TMPDIR = path.join(dir, 'missing');
   };
   await assert.rejects(drillBackup(site, dir), {
@@ -78,7 +78,7 @@ test('an unusable temporary folder fails the test restore but keeps the proof', 
 
 test('an interrupted check keeps the proof', needsNats, async (t) => {
   const { site, dir, stop, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
-  site.say = () => stop.abort();
+  site.print = () => stop.abort();
   await assert.rejects(drillBackup(site, dir), { name: 'AbortError' });
   assert.equal(isProven(), true);
 });

@@ -29,7 +29,7 @@ async function createSite(t: TestContext, text: string, createSecrets = true) {
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, text);
-  return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets });
+  return openInstallation(file, { version: '1', signal: t.signal, print: () => {}, createSecrets });
 }
 
 /**
@@ -239,7 +239,7 @@ test('NATS reloads if only its permissions or certificates changed, and restarts
       files: { ...files, ...changed },
       started: computeDigest([{ ...files, ...changed }, startedWith]),
     };
-    return computeDesiredState(site, nats, { folder: '/' }, current).reloads;
+    return computeDesiredState(site, nats, { folder: '/' }, current).canReload;
   };
   const editConfig = (pattern: RegExp, text: string) => ({
     'nats.conf': files['nats.conf']?.replace(pattern, text) ?? '',
@@ -294,11 +294,11 @@ test('instances places services under systemd and Compose without changing the f
   const instances = 'instances: {hook-runner: 2, pillar-merger: [b, D, d], pillar-api: 3}\n';
   const site = await createSite(t, hosts + instances);
   const out = path.join(site.dir, 'out');
-  const before = { ...site, description: { ...site.description, instances: {} } };
+  const before = { ...site, config: { ...site.config, instances: {} } };
   writeDeploymentFiles(before, out);
   writeDeploymentFiles(site, out);
   const getDigest = (installation: typeof site, instance: Instance) =>
-    computeDesiredState(installation, instance, { folder: '/' }).wanted;
+    computeDesiredState(installation, instance, { folder: '/' }).digest;
   const restarted = listInstances(before).filter(
     (instance) => getDigest(before, instance) !== getDigest(site, instance),
   );
@@ -349,7 +349,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   assert.match(readSecretFile('crypto-kms', '3.start'), /^exec node/mu);
   assert.match(readSecretFile('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
-    (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).description.instances,
+    (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).config.instances,
     parse(instances).instances,
   );
 });
@@ -400,12 +400,12 @@ test('all servers but MongoDB get the addresses of named hosts, and Valkey gets 
   });
   assert.equal(computeDesiredState(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts, undefined);
   for (const part of ['sentinel', 'redis', 'nats', 'proxy'] as const) {
-    const { files, units, wanted } = computeDesiredState(site, { part, host }, { folder: '/' });
+    const { files, units, digest } = computeDesiredState(site, { part, host }, { folder: '/' });
     assert.match(String(files.hosts), /^192\.0\.2\.2 b\.example$/mu);
     assert.ok(
       Object.values(units).join().includes(`BindReadOnlyPaths=/etc/colonnade/${part}/hosts:/etc/hosts`),
     );
-    assert.notEqual(wanted, before.wanted);
+    assert.notEqual(digest, before.digest);
   }
   assert.match(
     String(buildInstanceFiles(site, { part: 'proxy', host })['haproxy.cfg']),

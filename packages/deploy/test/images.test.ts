@@ -26,7 +26,7 @@ esac`;
   writeFileSync(file, `hosts: [127.0.0.1]\nimage: colonnade:1\n${extraConfig}`);
   const messages: string[] = [];
   const print = (text: string): void => void messages.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print, createSecrets: true });
   const host = String(site.hosts[0]);
   site.facts.set(host, { redisVersion: '', addresses: new Map() });
   await preparePrograms(site, { folder: '/' });

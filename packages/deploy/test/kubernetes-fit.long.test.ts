@@ -29,7 +29,7 @@ async function openFolder(t: TestContext) {
   const open = (keys: object) => {
     const file = getPath('colonnade.yaml');
     writeFileSync(file, toYaml({ kubernetes: 'ns', image: 'ours:1', url: 'https://a.example', ...keys }));
-    return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets: true });
+    return openInstallation(file, { version: '1', signal: t.signal, print: () => {}, createSecrets: true });
   };
   const render = (keys: object) => {
     const texts = buildManifestGroups(open(keys)).flatMap(([, group]) => group.map(toYaml));
@@ -56,7 +56,7 @@ async function openFolder(t: TestContext) {
       { cwd, env, encoding: 'utf8' },
     );
   };
-  return { at: getPath, open, render, start };
+  return { getPath, open, render, start };
 }
 
 test('the small size requests at most one core and 3 GiB, even with every feature', async (t) => {
@@ -111,8 +111,8 @@ test('pod settings reach every pod and volume, and pods can read them back', asy
   }
   for (const claim of all.flatMap(({ spec }) => spec?.volumeClaimTemplates ?? []))
     assert.equal(claim.spec.storageClassName, 's');
-  const { description } = open(keys);
-  assert.deepEqual(open(description).description, description);
+  const { config } = open(keys);
+  assert.deepEqual(open(config).config, config);
   assert.throws(() => render({ ...SMALL, pods: { limits: { memory: '300Mi' } } }), /512Mi that mongodb/u);
   assert.throws(() => open({ kubernetes: undefined, hosts: ['a'], pods }), /"pods" is only for Kubernetes/u);
 });
@@ -128,14 +128,14 @@ test('crypto-kms scales without a restart, and no scaling deletes a volume', asy
 });
 
 test('only the first crypto-kms creates keys, and an extra one leaves none on its volume', async (t) => {
-  const { start, at } = await openFolder(t);
+  const { start, getPath } = await openFolder(t);
   const getOutput = (pod: number) => start({}, 'crypto-kms', pod).stdout;
   assert.match(getOutput(0), /kms-state.cjs new/u);
   assert.match(getOutput(1), /^COLONNADE_WAIT_FOR_SETUP=true$/mu);
   assert.doesNotMatch(getOutput(1), /kms-state.cjs/u);
-  const usesVolume = (pod: number) => getOutput(pod).includes(`KMS_STATE_DIR=${at('crypto-kms')}\n`);
+  const usesVolume = (pod: number) => getOutput(pod).includes(`KMS_STATE_DIR=${getPath('crypto-kms')}\n`);
   assert.deepEqual([usesVolume(2), usesVolume(3)], [true, false]);
-  writePrivateFile(at('crypto-kms/stream-copy.json'), '{}');
+  writePrivateFile(getPath('crypto-kms/stream-copy.json'), '{}');
   assert.ok(usesVolume(3), 'an existing copy must stay current');
 });
 
@@ -163,18 +163,18 @@ test('an extra audit-sink says why it does not run, and blocks no drain', async 
 });
 
 test("MongoDB's cache follows its memory request, and its log names a kernel that it refuses", async (t) => {
-  const { start, at } = await openFolder(t);
+  const { start, getPath } = await openFolder(t);
   const getCacheSize = (MEMORY_REQUEST_MIB: string) =>
     /CacheSizeGB (\S+)/u.exec(start(SMALL, 'mongodb', 0, { MEMORY_REQUEST_MIB }).stdout)?.[1];
   assert.deepEqual(['16', '1024', '8300'].map(getCacheSize), ['0.25', '0.50', '4.05']);
-  writePrivateFile(at('memory/memory.limit_in_bytes'), '4294967296');
+  writePrivateFile(getPath('memory/memory.limit_in_bytes'), '4294967296');
   assert.equal(getCacheSize('1024'), undefined, 'cgroup v1 has a limit');
-  writePrivateFile(at('memory/memory.limit_in_bytes'), '9223372036854771712');
+  writePrivateFile(getPath('memory/memory.limit_in_bytes'), '9223372036854771712');
   assert.equal(getCacheSize('1024'), '0.50', 'cgroup v1 has no limit');
-  writePrivateFile(at('memory.max'), '4294967296');
+  writePrivateFile(getPath('memory.max'), '4294967296');
   assert.equal(getCacheSize('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
   const warns = (kernel: string) => {
-    writePrivateFile(at('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
+    writePrivateFile(getPath('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');
   };
   assert.deepEqual(['6.18.9', '6.19.0-1', '7.0.13', '7.0.14-1'].map(warns), [false, true, true, false]);

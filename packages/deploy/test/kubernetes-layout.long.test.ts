@@ -35,7 +35,7 @@ async function createFolder(t: TestContext) {
     openInstallation(getPath('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
-      say: (text) => messages.push(text),
+      print: (text) => messages.push(text),
       createSecrets,
     });
   /** @returns the command's messages */
@@ -51,23 +51,27 @@ async function createFolder(t: TestContext) {
     readManifests(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
   const sh = (script: string) => runShellIn(dir.path, script);
   return {
-    at: getPath,
+    getPath,
     read,
-    objectsIn: readManifests,
+    readManifests,
     open,
     render,
-    secretOf: findSecret,
-    templateOf: findPodTemplate,
+    findSecret,
+    findPodTemplate,
     sh,
-    firstTold: render(),
+    firstMessages: render(),
   };
 }
 
 /** Replaces a program with the branches of a shell `case` on its arguments. */
-function fakeProgram(t: TestContext, { at }: Folder, name: string, branches: string): void {
-  writePrivateFile(at(`bin/${name}`), `#!/bin/sh\ncd '${at('')}'\ncase "$*" in\n${branches}\nesac\n`, 0o700);
+function fakeProgram(t: TestContext, { getPath }: Folder, name: string, branches: string): void {
+  writePrivateFile(
+    getPath(`bin/${name}`),
+    `#!/bin/sh\ncd '${getPath('')}'\ncase "$*" in\n${branches}\nesac\n`,
+    0o700,
+  );
   const { PATH } = process.env;
-  process.env.PATH = `${at('bin')}:${PATH}`;
+  process.env.PATH = `${getPath('bin')}:${PATH}`;
   t.after(() => {
     process.env.PATH = PATH;
   });
@@ -76,17 +80,17 @@ function fakeProgram(t: TestContext, { at }: Folder, name: string, branches: str
 /** Runs a pod's script with its mounts below `home`, and with a program that only says that it has started. */
 function createPod(t: TestContext, home: Folder, part: string, program = 'echo started; exec sleep 600') {
   const mount = (source: Folder) => {
-    const data = { ...source.secretOf(part).data, '0.start': btoa(program) };
+    const data = { ...source.findSecret(part).data, '0.start': btoa(program) };
     for (const [key, text] of Object.entries(data))
-      writePrivateFile(home.at(`pod/secret/${key}`), atob(String(text)));
+      writePrivateFile(home.getPath(`pod/secret/${key}`), atob(String(text)));
   };
   const start = async (source: Folder) => {
-    const { metadata, spec } = source.templateOf(part);
+    const { metadata, spec } = source.findPodTemplate(part);
     await home.sh(`mkdir -p pod/etc/colonnade/${part} pod/var/lib/colonnade`);
     const script = spec.containers[0].command[2]
       // The kubelet does this too.
       .replaceAll('$$', '$')
-      .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.at('pod')}$&`)
+      .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.getPath('pod')}$&`)
       .replaceAll(/sleep \d/gu, 'echo asleep; sleep 0.1');
     const env = {
       PATH: process.env.PATH,
@@ -113,16 +117,16 @@ function createPod(t: TestContext, home: Folder, part: string, program = 'echo s
 
 describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git') }, () => {
   test('announce a new installation, and can neither overwrite nor prune another root key', async (t) => {
-    const { firstTold, render, read, secretOf, objectsIn, sh } = await createFolder(t);
-    assert.match(firstTold, /new installation/u);
+    const { firstMessages, render, read, findSecret, readManifests, sh } = await createFolder(t);
+    assert.match(firstMessages, /new installation/u);
     assert.equal(render(), '');
     const name = `crypto-kms-${computeDigest(read('secrets/root-key').trim())}`;
-    assert.equal(secretOf('crypto-kms').metadata.name, name);
-    for (const { metadata } of [secretOf(name), ...objectsIn('namespace.yaml')])
+    assert.equal(findSecret('crypto-kms').metadata.name, name);
+    for (const { metadata } of [findSecret(name), ...readManifests('namespace.yaml')])
       assert.deepEqual(Object.values(metadata.annotations), ['Prune=false,Delete=false', 'disabled']);
     await sh(ROTATE);
     assert.match(render(), new RegExp(`delete secret --ignore-not-found crypto-kms ${name}$`, 'u'));
-    assert.equal(secretOf(name), undefined);
+    assert.equal(findSecret(name), undefined);
   });
 
   test('announce a new installation until a run succeeds', async (t) => {
@@ -134,25 +138,25 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
   });
 
   test('warn when they replace those of another root key, but not after a rotation', async (t) => {
-    const { render, sh, open, at } = await createFolder(t);
+    const { render, sh, open, getPath } = await createFolder(t);
     await sh(`${ROTATE}; rm .root-key-ids`);
     assert.doesNotMatch(render(), /another root key/u);
     await sh(`${ROTATE}; rm old-root-key`);
     assert.equal(render(), '');
     await sh('rm -r secrets out/*.yaml');
-    writeDeploymentFiles(open(), at('out2'));
+    writeDeploymentFiles(open(), getPath('out2'));
     assert.match(render(), /^warning: .*gitops was written with another root key/u);
   });
 
   test('ask for the secrets folder in a fresh clone, and never for hosts', async (t) => {
-    const { render, sh, open, at } = await createFolder(t);
+    const { render, sh, open, getPath } = await createFolder(t);
     await sh('rm secrets/root-key');
     assert.throws(render, /root-key is missing.*Restore the file/u);
     await sh('rm -r secrets');
     await assert.rejects(addMaster(open([], false), 'x'), /restore the folder(?!.*deploy recover)/u);
     const root_key = { recovery: [`age1${'q'.repeat(58)}`], wrap: 'false', unwrap: 'false' };
     assert.throws(() => render({ root_key }), /the folder .*secrets is missing.*Restore the folder/u);
-    assert.throws(() => writeDeploymentFiles(open(), at('out2')), /is missing(?!.*deploy recover)/u);
+    assert.throws(() => writeDeploymentFiles(open(), getPath('out2')), /is missing(?!.*deploy recover)/u);
   });
 
   test('take only the labels that Kubernetes accepts', async (t) => {
@@ -167,7 +171,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
   });
 
   test('let git commit a kustomization that shows changed settings, but no secrets', async (t) => {
-    const { render, sh, read, at, objectsIn } = await createFolder(t);
+    const { render, sh, read, getPath, readManifests } = await createFolder(t);
     const settings = (LOG_LEVEL: string, PIN: string) => ({
       all: { LOG_LEVEL, PIN, KEY_BYTES: `x${PIN}`, KEY_FILE: `/x\n${PIN}` },
     });
@@ -177,19 +181,19 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     await sh('! git grep -E "90817263|^kind: (Secret|Job)$"');
     render({ settings: settings('debug', '18273645') });
     assert.match(await sh('git diff'), /^\+ +LOG_LEVEL: debug\n\+ +PIN: hidden \w+$/mu);
-    assert.equal(existsSync(at('out/gitops/exchange.yaml')), false);
+    assert.equal(existsSync(getPath('out/gitops/exchange.yaml')), false);
     const alerts = parse(readFileSync(path.join(PACKAGE_ROOT, 'infra/monitoring/alerts.yaml'), 'utf8'));
-    assert.deepEqual(objectsIn('gitops/monitoring/alerts.yaml')[0].spec, alerts);
+    assert.deepEqual(readManifests('gitops/monitoring/alerts.yaml')[0].spec, alerts);
     assert.doesNotMatch(read('out/kustomization.yaml'), /monitoring|provision/u);
     assert.match(read('out/kustomization.yaml'), /operator/u);
   });
 
   test('provision again on going back, and keep one Job for the upgrade script', async (t) => {
-    const { render, templateOf, objectsIn } = await createFolder(t);
-    const before = templateOf('gitops/provision');
+    const { render, findPodTemplate, readManifests } = await createFolder(t);
+    const before = findPodTemplate('gitops/provision');
     render({ instances: { 'pillar-merger': 3 } });
-    assert.notDeepEqual(templateOf('gitops/provision'), before);
-    const kinds = objectsIn('operator.yaml').map(({ kind }) => kind);
+    assert.notDeepEqual(findPodTemplate('gitops/provision'), before);
+    const kinds = readManifests('operator.yaml').map(({ kind }) => kind);
     assert.deepEqual(
       kinds.filter((kind) => /^(?:Job|Deployment)$/u.test(kind)),
       ['Deployment', 'Job'],
@@ -236,7 +240,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
 
   test('provision with an image that lacks the provisioning program', async (t) => {
     const folder = await createFolder(t);
-    const { metadata, spec } = folder.templateOf('gitops/provision');
+    const { metadata, spec } = folder.findPodTemplate('gitops/provision');
     fakeProgram(
       t,
       folder,
@@ -246,10 +250,10 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     );
     const run = ({ containers } = spec) =>
       folder.sh(`FILES_DIGEST=${metadata.annotations['colonnade/files']}
-echo ${atob(folder.secretOf('operator').data.digest)} >digest; export FILES_DIGEST
+echo ${atob(folder.findSecret('operator').data.digest)} >digest; export FILES_DIGEST
 ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}`);
     assert.equal(await run(), 'lib/in-pod.cjs provision');
-    const job = folder.objectsIn('operator.yaml').at(-1).spec.template.spec;
+    const job = folder.readManifests('operator.yaml').at(-1).spec.template.spec;
     assert.match(await run(job), /fetch.*deploy provision/su);
     await folder.sh('touch old');
     assert.match(await run(), /deploy provision .*\n.*listen/u);
@@ -269,13 +273,13 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
       `mkdir -p pod/former; echo other >pod/former/ca.crt; touch ${ESTATE_FILE}; tar -czf audit-sink.tar.gz ${ESTATE_FILE}`,
     );
     const manifest = { created_at: '', streams: [], files: { 'audit-sink.tar.gz': '' } };
-    await restoreInCluster(folder.open(), folder.at(''), manifest as never, false);
+    await restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
     assert.match((await createPod(t, folder, 'audit-sink').restart(folder)).log(), /^started/u);
   });
 
   test('get no advice to delete the real root key while the servers refuse them', async (t) => {
     const folder = await createFolder(t);
-    writePrivateFile(folder.at('secret.json'), JSON.stringify(folder.secretOf('crypto-kms')));
+    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
     fakeProgram(
       t,
       folder,

@@ -29,7 +29,7 @@ export async function openLocalSite(
     }),
   );
   const { signal } = new AbortController();
-  const site = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal, print() {}, createSecrets: true });
   const ports = { ...site.ports };
   for (const server of servers) ports[server] = await findFreePort();
   return { ...site, ports };
@@ -70,13 +70,14 @@ export async function createPod(
     address,
     run,
     log,
-    untilLogged: (text: string, limit?: { limitMs: number }) =>
+    waitForLog: (text: string, limit?: { limitMs: number }) =>
       waitFor(text, async () => (await log()).includes(text), limit),
-    untilReady: () => waitFor(`${part}-${index}`, () => run('ready'), { limitMs: 120_000, everyMs: 1000 }),
+    waitUntilReady: () =>
+      waitFor(`${part}-${index}`, () => run('ready'), { limitMs: 120_000, everyMs: 1000 }),
     async start(): Promise<void> {
       child = await startChild({ command: 'sh', args: ['-e', `${dir}/start`], env, logFile: `${root}/log` });
     },
-    async end(signal: NodeJS.Signals): Promise<void> {
+    async kill(signal: NodeJS.Signals): Promise<void> {
       child?.signal(signal);
       await child?.exited;
     },

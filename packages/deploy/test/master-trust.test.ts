@@ -20,7 +20,7 @@ async function install(t: TestContext) {
   writeFileSync(file, 'hosts: [a.example, b.example, c.example]');
   const messages: string[] = [];
   const print = (text: string) => messages.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print, createSecrets: true });
   const { secrets } = site;
   for (const host of site.hosts)
     for (const buildFiles of [buildRedisFiles, buildSentinelFiles]) buildFiles(site, host);
@@ -29,34 +29,34 @@ async function install(t: TestContext) {
     secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
     copyCaToMaster(id);
   }
-  return { site, secrets, giveCa: copyCaToMaster, told: messages };
+  return { site, secrets, copyCaToMaster, messages };
 }
 
 test('a master has an old CA until its files are rewritten', { skip }, async (t) => {
-  const { site, secrets, giveCa } = await install(t);
+  const { site, secrets, copyCaToMaster } = await install(t);
   assert.deepEqual(listMastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
   assert.deepEqual(listMastersWithOldCa(site), ['east', 'west']);
-  giveCa('east');
+  copyCaToMaster('east');
   assert.deepEqual(listMastersWithOldCa(site), ['west']);
 });
 
 test('a master without a copy of the CA counts only after the CA has changed', { skip }, async (t) => {
-  const { site, secrets, giveCa } = await install(t);
+  const { site, secrets, copyCaToMaster } = await install(t);
   secrets.remove('masters/west/ca.crt');
   assert.deepEqual(listMastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
-  giveCa('east');
+  copyCaToMaster('east');
   assert.deepEqual(listMastersWithOldCa(site), ['west']);
 });
 
 test('a master is cut off only if Redis or a Sentinel gets a new certificate', { skip }, async (t) => {
-  const { site, secrets, giveCa } = await install(t);
+  const { site, secrets, copyCaToMaster } = await install(t);
   assert.deepEqual(listMastersLosingTrust(site, ['redis-a.example.key']), []);
   assert.deepEqual(listMastersLosingTrust(site, ['ca.key']), []);
   assert.deepEqual(listMastersLosingTrust(site, ['ca.key', 'redis-a.example.key']), ['east', 'west']);
   renewSecrets(secrets, ['ca.key']);
-  giveCa('east');
+  copyCaToMaster('east');
   assert.deepEqual(listMastersLosingTrust(site, ['nats-a.example.crt']), []);
   assert.deepEqual(listMastersLosingTrust(site, ['redis-b.example.crt']), ['west']);
   secrets.remove('sentinel-c.example.crt');
@@ -71,14 +71,14 @@ test('a certificate that expires within 60 days also counts as new', { skip }, a
 });
 
 test('deploy files warns about each master with an old CA', { skip }, async (t) => {
-  const { site, secrets, giveCa, told } = await install(t);
+  const { site, secrets, copyCaToMaster, messages } = await install(t);
   secrets.get('root-key');
   const collectWarnings = (...renewed: string[]) => {
     writeDeploymentFiles(site, path.join(site.dir, 'out'), renewed);
-    return told.splice(0).flatMap((text) => /master (\w+) has an earlier CA/u.exec(text)?.[1] ?? []);
+    return messages.splice(0).flatMap((text) => /master (\w+) has an earlier CA/u.exec(text)?.[1] ?? []);
   };
   assert.deepEqual(collectWarnings(), []);
   assert.deepEqual(collectWarnings('ca.key'), ['east', 'west']);
-  giveCa('east');
+  copyCaToMaster('east');
   assert.deepEqual(collectWarnings(), ['west']);
 });

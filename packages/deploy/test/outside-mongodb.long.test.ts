@@ -23,7 +23,7 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   await writeFile(file, `hosts: [a, b, c]\nmongodb: ${mongo.url.replace('/?', '/shop?')}\n`);
   const messages: string[] = [];
   const print = (text: string): void => void messages.push(text);
-  const caller = { version: '1', signal: t.signal, say: print, createSecrets: true };
+  const caller = { version: '1', signal: t.signal, print, createSecrets: true };
   const site = { ...openInstallation(file, caller), timeoutMs: 60_000 };
   for (const account of MONGODB_ACCOUNTS) {
     const { user, password } = getExternalMongodbLocation(site, account);

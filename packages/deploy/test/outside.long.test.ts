@@ -48,7 +48,7 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test('adding a master restarts no Redis, and says if it can only connect from inside', async () => {
     const messages: string[] = [];
-    const site = { ...(await open({})), say: (text: string) => void messages.push(text) };
+    const site = { ...(await open({})), print: (text: string) => void messages.push(text) };
     const before = find(site, 'StatefulSet', 'redis');
     await addWest(site);
     assert.deepEqual(find(site, 'StatefulSet', 'redis'), before);

@@ -53,7 +53,7 @@ async function install(t: TestContext) {
   const site = openInstallation(getPath('colonnade.yaml'), {
     version: '1',
     signal: new AbortController().signal,
-    say: (text) => messages.push(text),
+    print: (text) => messages.push(text),
     createSecrets: true,
   });
   seedBridgeKey(site.secrets);
@@ -64,14 +64,14 @@ async function install(t: TestContext) {
     started: '',
   }));
   const remove = (name: string) => rmSync(getPath(name), { recursive: true });
-  return { site, installed, told: messages, at: getPath, lose: remove };
+  return { site, installed, messages, getPath, remove };
 }
 
 test("recovers all of the operator's files from the hosts, and nothing else", { skip }, async (t) => {
-  const { site, installed, at, lose } = await install(t);
+  const { site, installed, getPath, remove } = await install(t);
   assert.deepEqual(listLostOperatorFiles(site, installed), []);
-  lose('files');
-  lose('hooks.d');
+  remove('files');
+  remove('hooks.d');
   const draft: InstalledInstance = {
     part: 'crypto-kms',
     host: 'a',
@@ -85,7 +85,7 @@ test("recovers all of the operator's files from the hosts, and nothing else", { 
   );
   writeOperatorSuppliedFiles(site, lost);
   for (const instance of installed) assert.deepEqual(buildInstanceFiles(site, instance), instance.files);
-  assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
+  assert.equal(statSync(getPath('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });
 
 test('ignores file names from a host that point outside the folder', { skip }, async (t) => {
@@ -102,11 +102,11 @@ test('ignores file names from a host that point outside the folder', { skip }, a
 });
 
 test('apply reports a hook that it removes', { skip }, async (t) => {
-  const { site, installed, told, at, lose } = await install(t);
-  lose('hooks.d/pillar-changed/10-note');
+  const { site, installed, messages, getPath, remove } = await install(t);
+  remove('hooks.d/pillar-changed/10-note');
   reportLostOperatorFiles(site, installed);
-  assert.deepEqual(told, [
-    `${at('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
+  assert.deepEqual(messages, [
+    `${getPath('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
   ]);
   const runner = installed.find(({ part }) => part === 'hook-runner') as InstalledInstance;
   assert.equal(
@@ -116,10 +116,10 @@ test('apply reports a hook that it removes', { skip }, async (t) => {
 });
 
 test('a file named in a setting must exist, unless deploy writes it', { skip }, async (t) => {
-  const { site, installed, lose } = await install(t);
+  const { site, installed, remove } = await install(t);
   const withReferences = (...paths: string[]) => ({
     ...site,
-    description: { ...site.description, settings: { all: { ANY: paths.join(' ') } } },
+    config: { ...site.config, settings: { all: { ANY: paths.join(' ') } } },
   });
   const services = installed.filter(({ part }) => isService(part) && part !== 'hook-runner');
   const allPaths = services.flatMap(({ part, files }) =>
@@ -131,7 +131,7 @@ test('a file named in a setting must exist, unless deploy writes it', { skip }, 
     () => requireReferencedFiles(withReferences('/etc/colonnade/crypto-kms/pun'), ''),
     /files\/crypto-kms\/pun\./u,
   );
-  lose('files');
+  remove('files');
   assert.throws(() => requireReferencedFiles(site, 'Do this'), {
     code: 'misconfigured',
     message: /missing: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
@@ -139,11 +139,11 @@ test('a file named in a setting must exist, unless deploy writes it', { skip }, 
 });
 
 test('deploy files warns if a referenced file is missing', { skip }, async (t) => {
-  const { site, told, at, lose } = await install(t);
-  lose('files/crypto-kms/pin');
-  writeDeploymentFiles(site, at('out'));
+  const { site, messages, getPath, remove } = await install(t);
+  remove('files/crypto-kms/pin');
+  writeDeploymentFiles(site, getPath('out'));
   assert.deepEqual(
-    told.filter((text) => text.includes('colonnade.yaml names')),
+    messages.filter((text) => text.includes('colonnade.yaml names')),
     ['warning: colonnade.yaml names files/crypto-kms/pin, which is missing'],
   );
 });
@@ -156,7 +156,7 @@ test('apply asks before it removes the client secret from the hosts', { skip }, 
     [changed, notes.map(({ name }) => name)],
     [['oidc-client-secret'], ['oidc-client-secret']],
   );
-  const withoutSignIn = { ...site, description: { ...site.description, sign_in: undefined } };
+  const withoutSignIn = { ...site, config: { ...site.config, sign_in: undefined } };
   assert.deepEqual(compareSecrets(withoutSignIn, listInstalledCredentials(site, installed)).changed, []);
 });
 
@@ -174,18 +174,18 @@ printf '/var/lib/colonnade/hook-runner/hooks.d/a/%s\\n' deployed link >deployed-
 test('a restore without hooks.d recovers the deployed hooks from the backup, and ignores symlinks', {
   skip,
 }, async (t) => {
-  const { site, told, at, lose } = await install(t);
-  lose('hooks.d');
-  await restoreOperatorFiles(site, backUp(at('backup'), THREE_HOOKS));
-  assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
-  assert.equal(readFileSync(at('hooks.d/a/deployed'), 'utf8'), 'one\n');
-  assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
+  const { site, messages, getPath, remove } = await install(t);
+  remove('hooks.d');
+  await restoreOperatorFiles(site, backUp(getPath('backup'), THREE_HOOKS));
+  assert.deepEqual(messages, ['took from the backup: hooks.d/a/deployed']);
+  assert.equal(readFileSync(getPath('hooks.d/a/deployed'), 'utf8'), 'one\n');
+  assert.equal(statSync(getPath('hooks.d/a/deployed')).mode & 0o777, 0o700);
 });
 
 test('a restore reads a backup whose folder has a colon in its name', { skip }, async (t) => {
-  const { site, told, at, lose } = await install(t);
-  lose('hooks.d');
-  backUp(at('localhost:1'), THREE_HOOKS);
+  const { site, messages, getPath, remove } = await install(t);
+  remove('hooks.d');
+  backUp(getPath('localhost:1'), THREE_HOOKS);
   const before = { cwd: process.cwd(), env: process.env };
   t.after(() => {
     process.chdir(before.cwd);
@@ -195,18 +195,18 @@ test('a restore reads a backup whose folder has a colon in its name', { skip }, 
   // GNU tar treats such a name as a remote file. Make sure that it cannot actually connect.
   process.env = { ...process.env, TAR_OPTIONS: '--rsh-command=/bin/false' };
   await restoreOperatorFiles(site, 'localhost:1');
-  assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
+  assert.deepEqual(messages, ['took from the backup: hooks.d/a/deployed']);
 });
 
 test('a restore leaves an existing hooks.d alone, and reports what is missing', { skip }, async (t) => {
-  const { site, told, at } = await install(t);
-  await restoreOperatorFiles(site, backUp(at('empty'), 'true'));
-  assert.deepEqual(told, []);
+  const { site, messages, getPath } = await install(t);
+  await restoreOperatorFiles(site, backUp(getPath('empty'), 'true'));
+  assert.deepEqual(messages, []);
   site.secrets.remove('oidc-client-secret');
-  await restoreOperatorFiles(site, backUp(at('backup'), THREE_HOOKS));
+  await restoreOperatorFiles(site, backUp(getPath('backup'), THREE_HOOKS));
   assert.match(
-    told.join('\n'),
+    messages.join('\n'),
     /leaves them out: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
   );
-  assert.equal(existsSync(at('hooks.d/a')), false);
+  assert.equal(existsSync(getPath('hooks.d/a')), false);
 });

@@ -41,7 +41,7 @@ async function createSite(t: TestContext, text: string, ...missing: string[]): P
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
   return { ...site, missing: new Map(missing.map((host) => [host, 'timed out'])) };
 }
 
@@ -58,22 +58,25 @@ const formatFolders = (folders: readonly StateFolder[]) =>
 test('apply asks before it cuts off a master, abandons an audit log or interrupts a majority', () => {
   const harmless = {
     replaced: [],
-    dropped: [],
+    droppedHosts: [],
     abandonedLogs: [],
-    cutOff: [],
-    losingKey: [],
-    interrupted: [],
+    mastersLosingTrust: [],
+    mastersLosingKey: [],
+    interruptedServers: [],
   };
   const getPrompt = (changes: Partial<DeploymentPlan>) =>
     buildConfirmationPrompt({ ...harmless, ...changes } as DeploymentPlan);
   assert.equal(getPrompt({}), undefined);
-  assert.match(String(getPrompt({ cutOff: ['east', 'west'] })), /east, west cannot check/u);
-  assert.match(String(getPrompt({ losingKey: ['east'] })), /drop a bridge key that east may still need/u);
+  assert.match(String(getPrompt({ mastersLosingTrust: ['east', 'west'] })), /east, west cannot check/u);
+  assert.match(
+    String(getPrompt({ mastersLosingKey: ['east'] })),
+    /drop a bridge key that east may still need/u,
+  );
   assert.match(
     String(getPrompt({ abandonedLogs: ['a'] })),
     /audit records on a out of searches and backups/u,
   );
-  assert.match(String(getPrompt({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
+  assert.match(String(getPrompt({ interruptedServers: ['nats'] })), /restart nats while a host is missing/u);
 });
 
 test('refuses to move a service if all of its new hosts are unreachable', { skip }, async (t) => {
@@ -188,7 +191,7 @@ test('a Sentinel keeps running if only its permissions changed', { skip }, async
       sentinel,
       { folder: '/' },
       { files: previousFiles, started: computeDigest([previousFiles, units]) },
-    ).reloads;
+    ).canReload;
   };
   const fewerPermissions = { 'users.acl': String(files['users.acl']).replace(' +sentinel|replicas', '') };
   assert.notEqual(fewerPermissions['users.acl'], files['users.acl']);

@@ -25,8 +25,8 @@ function createApi(name: string) {
     (route) => route.path === '/healthz',
   );
   const listener: http.RequestListener = async ({ url }, response) =>
-    response.end(url?.startsWith('/healthz') ? (await livenessRoute?.answer())?.body : name);
-  return { listener, setFault: (fault?: string) => health.setFitness({ fault, standsDown: false }) };
+    response.end(url?.startsWith('/healthz') ? (await livenessRoute?.respond())?.body : name);
+  return { listener, setFault: (fault?: string) => health.setFitness({ problem: fault, standsDown: false }) };
 }
 
 async function openSite(
@@ -37,7 +37,7 @@ async function openSite(
   const dir = stack.use(await tempDir('proxy')).path;
   const file = path.join(dir, 'colonnade.yaml');
   await writeFile(file, JSON.stringify({ hosts: HOSTS, ...overrides }));
-  const defaultSite = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
+  const defaultSite = openInstallation(file, { version: '1', signal, print() {}, createSecrets: true });
   const ports = {
     proxy: await findFreePort(),
     proxyPeers: await findFreePort(),

@@ -46,7 +46,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   }
 
   async function waitUntilSettled(): Promise<LocalPod> {
-    for (const pod of [...pods.redis, ...pods.sentinel]) await pod.untilReady();
+    for (const pod of [...pods.redis, ...pods.sentinel]) await pod.waitUntilReady();
     return await waitFor(
       'the gateway to reach the primary',
       async () => {
@@ -108,7 +108,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     const hasUser = async (owner: string) => {
       await writeFile(`${pod.root}/secret/owner`, owner);
       await mountUsers(pod);
-      await pod.untilReady();
+      await pod.waitUntilReady();
       return (await call(pod.address, 'ACL', 'USERS')).includes('master-west');
     };
     site.secrets.put(
@@ -129,7 +129,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
       pods.redis.filter((pod) => pod !== previousPrimary).map((pod) => call(pod.address, 'ROLE')),
     );
     assert.ok(roles.some(([role]) => role === 'master'));
-    await previousPrimary.end('SIGTERM');
+    await previousPrimary.kill('SIGTERM');
     await assert.rejects(previousPrimary.run('alive'));
     assert.notEqual(await waitFor('the gateway', findGatewayBackend), previousPrimary);
     await rm(`${previousPrimary.root}/state/redis/redis.conf`);
@@ -139,7 +139,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
 
   test('a killed primary that restarts at once does not erase its replicas', async (t) => {
     const previousPrimary = await waitUntilSettled();
-    await previousPrimary.end('SIGKILL');
+    await previousPrimary.kill('SIGKILL');
     await previousPrimary.start();
     const { address } = await waitUntilSettled();
     if ((await previousPrimary.log()).includes('promoted no other'))
@@ -150,12 +150,12 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   test('no pod is ready without a primary, and all recover from a cold start', async () => {
     const primary = await waitUntilSettled();
     const replicas = pods.redis.filter((pod) => pod !== primary);
-    for (const pod of [...replicas, primary]) await pod.end('SIGKILL');
+    for (const pod of [...replicas, primary]) await pod.kill('SIGKILL');
     for (const { run } of pods.sentinel)
       await waitFor('an unready Sentinel', () =>
         assert.rejects(run('ready'), /cannot reach the primary/u).then(() => true),
       );
-    for (const pod of pods.sentinel) await pod.end('SIGKILL');
+    for (const pod of pods.sentinel) await pod.kill('SIGKILL');
     for (const pod of replicas) {
       await pod.start();
       await waitFor('Redis', () => pod.run('alive'));
@@ -190,11 +190,11 @@ for (const size of ['small', 'standard']) {
       for (const probe of ['alive', 'ready']) await pod.run(probe);
     }
     await pod.start();
-    await pod.untilLogged('Ready to accept');
+    await pod.waitForLog('Ready to accept');
     for (const changes of [{ '0.users.acl': users }, { owner: 'theirs' }, { digest: 'newer' }])
       await probeWith(changes);
     await assert.rejects(probeWith({}), /restarts to load its users/u);
-    await pod.untilLogged('ready to exit');
+    await pod.waitForLog('ready to exit');
     if (!site.isCluster) return;
     await pod.run('stop');
     const sentinel = await create('sentinel');

@@ -27,7 +27,7 @@ async function install(t: TestContext) {
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, `hosts: [${host}, b.example, c.example]`);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
   const deploy = (part: 'redis' | 'nats', ...renewed: string[]) => {
     writeDeploymentFiles(site, path.join(dir.path, 'out'), renewed);
     return buildInstanceFiles(site, { part, host });

@@ -17,7 +17,7 @@ test('a restore names every stream that is in the way before it restores the fir
   const configText = `tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }`;
   await using server = await startTestNats({ configText });
   const site = {
-    description: {},
+    config: {},
     hosts: ['127.0.0.1'],
     missing: new Set(),
     ports: { nats: server.port },

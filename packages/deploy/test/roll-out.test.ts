@@ -38,17 +38,12 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
     messages.push(line);
     stop.abort();
   };
-  const site = openInstallation(file, {
-    say: print,
-    signal: stop.signal,
-    version: '0.0.0',
-    createSecrets: true,
-  });
+  const site = openInstallation(file, { print, signal: stop.signal, version: '0.0.0', createSecrets: true });
   const servers = Object.keys(freeKib).map((host): Instance => ({ part: 'nats', host }));
   const release = { folder: '/opt/colonnade/test' };
   const installed = servers.map((nats) => {
-    const { files, wanted } = computeDesiredState(site, nats, release);
-    return { ...nats, files, started: wanted };
+    const { files, digest } = computeDesiredState(site, nats, release);
+    return { ...nats, files, started: digest };
   });
   // With a new credential, a restart would come without a wait.
   await rollOut(site, servers, { release, installed, replacesCredentials: true });

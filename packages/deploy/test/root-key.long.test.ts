@@ -51,7 +51,7 @@ async function prepare(t: TestContext) {
     return openInstallation(getPath('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
-      say() {},
+      print() {},
       createSecrets: true,
       recoveryKey: recoveryKey && getPath(recoveryKey),
     });
@@ -59,7 +59,7 @@ async function prepare(t: TestContext) {
   const openProtected = (recoveryKey?: string, changes: object = {}) =>
     open({ ...SYSTEMD, root_key: { ...commands, ...changes } }, recoveryKey);
   const sh = (script: string) => runShellIn(temp.path, script);
-  return { at: getPath, recovery, commands, open, openProtected, sh };
+  return { getPath, recovery, commands, open, openProtected, sh };
 }
 
 function protect(site: Installation): void {
@@ -75,29 +75,32 @@ function listKmsCredentials(site: Installation) {
 describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   for (const [runtime, description] of Object.entries({ SYSTEMD, KUBERNETES })) {
     test(`${runtime}: no file holds the formerly plain key, and age alone can recover it`, async (t) => {
-      const { at, commands, open, sh } = await prepare(t);
+      const { getPath, commands, open, sh } = await prepare(t);
       const plain = open(description);
-      writeDeploymentFiles(plain, at('out'));
+      writeDeploymentFiles(plain, getPath('out'));
       const key = plain.secrets.rootKey();
       const findCopies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
       const protectedConfig = { ...description, root_key: commands };
-      assert.throws(() => writeDeploymentFiles(open(protectedConfig), at('out')), /add --recovery-key FILE/u);
-      writeDeploymentFiles(open(protectedConfig, 'recovery'), at('out'));
+      assert.throws(
+        () => writeDeploymentFiles(open(protectedConfig), getPath('out')),
+        /add --recovery-key FILE/u,
+      );
+      writeDeploymentFiles(open(protectedConfig, 'recovery'), getPath('out'));
       assert.equal(await findCopies(), './secrets/root-key');
       assert.match(String(checkPlainKeys(open(protectedConfig))[0]?.detail), /root-key is still there/u);
       deletePlainKeys(open(protectedConfig));
       assert.deepEqual(checkPlainKeys(open(protectedConfig)), []);
-      writeDeploymentFiles(open(protectedConfig), at('out'));
+      writeDeploymentFiles(open(protectedConfig), getPath('out'));
       assert.equal(await findCopies(), '');
       assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
       assert.equal(await sh(`${commands.unwrap} <secrets/root-key.wrapped`), key);
       assert.equal(getRootKeyId(open(protectedConfig)), computeDigest(key));
       assert.throws(
-        () => writeDeploymentFiles(open(description), at('out')),
+        () => writeDeploymentFiles(open(description), getPath('out')),
         /is protected, but colonnade\.yaml has no/u,
       );
       assert.throws(plain.secrets.rootKey, /is protected/u);
-      if (runtime === 'KUBERNETES') assertOwnAccount(readFileSync(at('out/crypto-kms.yaml'), 'utf8'));
+      if (runtime === 'KUBERNETES') assertOwnAccount(readFileSync(getPath('out/crypto-kms.yaml'), 'utf8'));
     });
   }
 
@@ -124,7 +127,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test("a retired bootstrap token leaves the hosts' files, and apply only brings it back on request", async (t) => {
-    const { at, commands, open, sh } = await prepare(t);
+    const { getPath, commands, open, sh } = await prepare(t);
     const people = { issuer: 'https://id.example', client_id: 'a', roles: [{ group: 'a', role: 'admin' }] };
     const retire = { retire_bootstrap_token: true };
     const openWithSignIn = (sign_in: object) => open({ ...COMPOSE, root_key: commands, sign_in }, 'recovery');
@@ -135,8 +138,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     );
     const [before, after] = [openWithSignIn({ people }), openWithSignIn({ people, ...retire })];
     await checkTokenRetirement(after, []);
-    writeDeploymentFiles(before, at('out'));
-    writeDeploymentFiles(after, at('out'));
+    writeDeploymentFiles(before, getPath('out'));
+    writeDeploymentFiles(after, getPath('out'));
     assert.equal(await sh(`grep -rlF ${before.secrets.adminToken()} out || [ $? = 1 ]`), '');
 
     const buildInstalled = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
@@ -253,7 +256,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test("a fault of the TPM fails crypto-kms's regular check, but not its start", async (t) => {
-    const { at, recovery, open, sh } = await prepare(t);
+    const { getPath, recovery, open, sh } = await prepare(t);
     const site = open({ ...SYSTEMD, root_key: { recovery, tpm: true } }, 'recovery');
     protect(site);
     const command = String(buildRootKeySettings(site).KMS_ROOT_KEY_COMMAND).replace(
@@ -262,9 +265,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     );
     const start = () => sh(`CREDENTIALS_DIRECTORY=.; ${command}`);
     const check = () => sh(`CREDENTIALS_DIRECTORY=.; RETRY_EXIT_CODE=75; ${command}`);
-    writeFileSync(at(getTpmFileName(site, 'root-key')), 'key');
+    writeFileSync(getPath(getTpmFileName(site, 'root-key')), 'key');
     assert.equal(await check(), 'key');
-    writeFileSync(at('fault'), 'no TPM');
+    writeFileSync(getPath('fault'), 'no TPM');
     await assert.rejects(check(), { code: 75, stdout: '', stderr: 'no TPM' });
     assert.equal(await start(), 'key');
   });
@@ -277,11 +280,11 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('a restore writes a plain key only once the operator has removed root_key and agreed', async (t) => {
-    const { at, open, openProtected, sh } = await prepare(t);
+    const { getPath, open, openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);
-    saveRootKeys(site, at('backup'));
-    await writeManifest(at('backup'), {
+    saveRootKeys(site, getPath('backup'));
+    await writeManifest(getPath('backup'), {
       version: '1',
       created_at: '',
       root_key: getRootKeyId(site),
@@ -289,18 +292,22 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     });
     await sh('rm -r secrets');
     const broken = openProtected('recovery', { wrap: 'false' });
-    await requireRootKey(broken, at('backup'), await readManifest(at('backup')));
+    await requireRootKey(broken, getPath('backup'), await readManifest(getPath('backup')));
     assert.throws(
       () => protectRootKeys(broken),
       /If the protector is gone, remove "root_key" and its "settings"/u,
     );
     const questions: string[] = [];
     const restore = (answer: () => Promise<void>, settings = {}) =>
-      restoreBackup(open({ ...SYSTEMD, settings, release: at('missing') }, 'recovery'), at('backup'), {
-        replace: false,
-        verify: false,
-        confirm: (question) => answer().finally(() => questions.push(question)),
-      });
+      restoreBackup(
+        open({ ...SYSTEMD, settings, release: getPath('missing') }, 'recovery'),
+        getPath('backup'),
+        {
+          replace: false,
+          verify: false,
+          confirm: (question) => answer().finally(() => questions.push(question)),
+        },
+      );
     await assert.rejects(
       restore(() => Promise.reject(new Error('declined'))),
       /declined/u,
@@ -320,9 +327,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('a wrong recovery key or a failing wrap writes nothing', async (t) => {
-    const { at, open, openProtected } = await prepare(t);
+    const { getPath, open, openProtected } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
-    await createRecoveryKey(at('other'));
+    await createRecoveryKey(getPath('other'));
     assert.throws(
       () => protect(openProtected('other')),
       /other does not match any key in root_key\.recovery/u,
@@ -335,7 +342,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     };
     for (const [wrap, message] of Object.entries(wraps))
       assert.throws(() => protect(openProtected('recovery', { wrap })), message);
-    assert.deepEqual(readdirSync(at('secrets')), ['.gitignore', 'root-key']);
+    assert.deepEqual(readdirSync(getPath('secrets')), ['.gitignore', 'root-key']);
     protect(openProtected('recovery'));
     assert.throws(() => protect(openProtected('recovery', { wrap: 'false' })), /If the protector is gone/u);
   });
@@ -360,8 +367,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('transit.mjs says how to trust a private CA', async (t) => {
-    const { at, sh } = await prepare(t);
-    const ca = createTestCa(at(''), 'Private CA');
+    const { getPath, sh } = await prepare(t);
+    const ca = createTestCa(getPath(''), 'Private CA');
     const { certFile, keyFile } = ca.issue('bao');
     await using server = createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
     await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -429,9 +436,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('changing the recovery keys requires one of them, and locks out the removed key', async (t) => {
-    const { at, openProtected, sh } = await prepare(t);
+    const { getPath, openProtected, sh } = await prepare(t);
     protect(openProtected('recovery'));
-    const changes = { recovery: [await createRecoveryKey(at('next'))] };
+    const changes = { recovery: [await createRecoveryKey(getPath('next'))] };
     assert.throws(() => protect(openProtected(undefined, changes)), /recovery has changed/u);
     await sh('cat recovery next >both');
     protect(openProtected('both', changes));
@@ -462,13 +469,14 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('decrypts a backup through unwrap, or with only a recovery key', async (t) => {
-    const { at, openProtected, sh } = await prepare(t);
+    const { getPath, openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);
-    saveRootKeys(site, at('backup'));
+    saveRootKeys(site, getPath('backup'));
     const metadata = { version: '1', created_at: '', root_key: getRootKeyId(site), streams: [] };
-    const manifest = await writeManifest(at('backup'), metadata);
-    const requireKey = (installation: Installation) => requireRootKey(installation, at('backup'), manifest);
+    const manifest = await writeManifest(getPath('backup'), metadata);
+    const requireKey = (installation: Installation) =>
+      requireRootKey(installation, getPath('backup'), manifest);
     await requireKey(openProtected());
     await assert.rejects(
       requireKey(openProtected(undefined, { unwrap: 'false' })),

@@ -19,7 +19,7 @@ async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', s
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
   const pod = await createPod(stack, part, 0, buildInstanceFiles(site, { part, host }), { PATH });
   await pod.start();
-  await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
+  await pod.waitForLog(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
     limitMs: 120_000,
   });
   return { site, host, pod };
@@ -61,13 +61,13 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
   const parameters = await admin.command({ getParameter: 1, enableLocalhostAuthBypass: 1 });
   assert.equal(parameters.enableLocalhostAuthBypass, false);
   await admin.command({ replSetInitiate: { _id: 'colonnade', members: [{ _id: 0, host: address }] } });
-  await pod.untilReady();
+  await pod.waitUntilReady();
   await admin.command({ replSetStepDown: 600, secondaryCatchUpPeriodSecs: 1, force: true });
   await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
   await writeFile(`${pod.root}/config/mongodb/members.key`, 'renewed');
   await pod.run('ready');
   assert.doesNotMatch(await pod.log(), /TLS handshake|No SSL certificate/u);
-  await pod.end('SIGKILL');
+  await pod.kill('SIGKILL');
   await assert.rejects(pod.run('ready'), /does not answer/u);
 });
 
@@ -75,13 +75,13 @@ test('a NATS pod in a cluster enters lame duck mode before it stops', async () =
   await using stack = new AsyncDisposableStack();
   const { pod } = await startPod(stack, 'nats', 'standard');
   await pod.run('stop');
-  await pod.untilLogged('Entering lame duck mode', { limitMs: 120_000 });
+  await pod.waitForLog('Entering lame duck mode', { limitMs: 120_000 });
 });
 
 test('a lone NATS pod is killed, because a graceful stop can drop an acknowledged record', async () => {
   await using stack = new AsyncDisposableStack();
   const { site, pod } = await startPod(stack, 'nats', 'small');
-  await pod.end('SIGTERM');
+  await pod.kill('SIGTERM');
   const fetchHealth = () => fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`);
   await waitFor('the server to exit', () => assert.rejects(fetchHealth).then(() => true));
   assert.doesNotMatch(await pod.log(), /Shutdown/u);

@@ -45,7 +45,7 @@ async function createSite(t: TestContext, text: string): Promise<Installation> {
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, text);
-  return openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  return openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
 }
 
 function evaluate(site: Installation, programs: HostSurvey['programs'], overrides: Partial<HostSurvey> = {}) {
@@ -64,7 +64,7 @@ const getStartScript = (site: Installation, part: 'nats' | 'crypto-kms' | 'pilla
 test('a host with adequate programs keeps them, and its start scripts do not change', { skip }, async (t) => {
   const site = await createSite(t, ONE_HOST);
   const before = [getStartScript(site, 'nats'), getStartScript(site, 'crypto-kms')];
-  assert.deepEqual(evaluate(site, COMPLETE).faults, []);
+  assert.deepEqual(evaluate(site, COMPLETE).problems, []);
   assert.deepEqual(listUploads(site), []);
   assert.deepEqual([getStartScript(site, 'nats'), getStartScript(site, 'crypto-kms')], before);
 });
@@ -74,7 +74,7 @@ test('a host gets only the programs that are missing or too old, for its archite
 }, async (t) => {
   const [singleHost, cluster] = [await createSite(t, ONE_HOST), await createSite(t, THREE_HOSTS)];
   const system = { id: 'debian', version: '12', machine: 'aarch64' };
-  assert.deepEqual(evaluate(singleHost, { ...STOCK, node: 'v18.19.0' }, { system }).faults, []);
+  assert.deepEqual(evaluate(singleHost, { ...STOCK, node: 'v18.19.0' }, { system }).problems, []);
   assert.deepEqual(listUploads(singleHost), ['node arm64', 'nats-server arm64']);
   assert.match(
     getStartScript(singleHost, 'crypto-kms'),
@@ -83,8 +83,8 @@ test('a host gets only the programs that are missing or too old, for its archite
   evaluate(cluster, COMPLETE);
   assert.deepEqual(listUploads(cluster), ['nats-server x64']);
   assert.match(getStartScript(cluster, 'nats'), /^export PATH=\/opt\/colonnade\/runtime\/nats-server-2/u);
-  const { faults } = evaluate(singleHost, STOCK, { system: { ...system, machine: 's390x' } });
-  assert.match(faults.join(), /a needs node 24 or later, which is not installed/u);
+  const { problems } = evaluate(singleHost, STOCK, { system: { ...system, machine: 's390x' } });
+  assert.match(problems.join(), /a needs node 24 or later, which is not installed/u);
 });
 
 test('a host that has one of our programs follows the pin, even after it gets its own', async (t) => {
@@ -95,8 +95,8 @@ test('a host that has one of our programs follows the pin, even after it gets it
 
 test("a host keeps a Node.js that ignores the audit webhook's proxy, with a warning", async (t) => {
   const site = await createSite(t, ONE_HOST);
-  const { faults, notes } = evaluate(site, { ...COMPLETE, node: 'v24.4.1' });
-  assert.deepEqual([faults, listUploads(site)], [[], []]);
+  const { problems, notes } = evaluate(site, { ...COMPLETE, node: 'v24.4.1' });
+  assert.deepEqual([problems, listUploads(site)], [[], []]);
   assert.match(notes.join(), /a has Node\.js 24\.4\.1, which ignores the proxy-url/u);
   assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.5.0' }).notes, []);
   assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.4.1' }, { runtimes: ['node-24.0.0'] }).notes, []);
@@ -114,7 +114,7 @@ test('without an archive or Go, the error says where the archive belongs', async
 
 test('a program that reports no version number is quoted, not called missing', async (t) => {
   const site = await createSite(t, `${ONE_HOST}image: colonnade:1\n`);
-  const findProblems = (output: string) => evaluate(site, { 'docker compose': output }).faults;
+  const findProblems = (output: string) => evaluate(site, { 'docker compose': output }).problems;
   assert.deepEqual(findProblems('Docker Compose version v2.29.1'), []);
   assert.deepEqual(findProblems(''), ['a needs docker compose 2 or later, which is not installed']);
   assert.deepEqual(findProblems('Docker Compose version dev'), [
@@ -157,9 +157,9 @@ test('only the ports of new processes count as occupied, or need a firewall rule
     '0.0.0.0:6222',
     '0.0.0.0:4222',
   ];
-  const { faults, notes } = evaluate(site, COMPLETE, { listeners, started: ['nats'], firewall: 'ufw' });
+  const { problems, notes } = evaluate(site, COMPLETE, { listeners, started: ['nats'], firewall: 'ufw' });
   assert.deepEqual(
-    faults.map((problem) => /ports\.\S+/u.exec(problem)?.[0]),
+    problems.map((problem) => /ports\.\S+/u.exec(problem)?.[0]),
     ['ports.redis', 'ports.api'],
   );
   assert.match(notes.join(), /ufw is active.* 6380, 8082, 8083, 8084, 8086, 8443, 8444\. /u);
@@ -170,7 +170,7 @@ test("with the operator's replica set, no host needs mongod and the services log
 }, async (t) => {
   const site = await createSite(t, EXTERNAL_MONGODB);
   assert.deepEqual(listHosts(site, 'mongodb'), []);
-  assert.deepEqual(evaluate(site, STOCK).faults, []);
+  assert.deepEqual(evaluate(site, STOCK).problems, []);
   await assert.rejects(requireExternalMongodbUsers(site), {
     message: /put the password of colonnade-admin in .*mongodb-admin\n.*"createRole".*"createUser"/su,
   });
@@ -246,7 +246,7 @@ test('Valkey replaces a missing or old Redis, and is prescribed from RHEL 9.7', 
   const valkey = { ...COMPLETE, 'valkey-server': 'Valkey server v=8.1.1 sha=00000000:0' };
   const files = (part: 'redis' | 'sentinel') => buildInstanceFiles(site, { part, host: 'a' });
   for (const redis of ['', 'Redis server v=6.2.7']) {
-    assert.deepEqual(evaluate(site, { ...valkey, 'redis-server': redis }).faults, []);
+    assert.deepEqual(evaluate(site, { ...valkey, 'redis-server': redis }).problems, []);
     for (const part of ['redis', 'sentinel'] as const)
       assert.match(String(files(part).start), /exec valkey-server /u);
     assert.match(String(files('redis')['redis.conf']), /commandlog-request-larger-than/u);

@@ -76,18 +76,18 @@ async function install(t: TestContext, commands: string) {
   execFileSync('sh', ['-ec', commands], { cwd, stdio: 'pipe' });
   const messages: string[] = [];
   const print = (text: string) => messages.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
+  const site = openInstallation(file, { version: '1', signal: t.signal, print, createSecrets: true });
   const takeBlamedFiles = () =>
     messages.splice(0).flatMap((text) => /Salt 3008.*?: (\S+\.crt): /u.exec(text)?.[1] ?? []);
-  return { site, cwd, blamed: takeBlamedFiles };
+  return { site, cwd, takeBlamedFiles };
 }
 
 test('deploy warns about exactly the certificates that Python 3.14 rejects', { skip }, async (t) => {
   const folders: string[] = [];
   for (const [name, [commands, ...culprit]] of Object.entries(CASES)) {
-    const { site, cwd, blamed } = await install(t, commands);
+    const { site, cwd, takeBlamedFiles } = await install(t, commands);
     warnAboutRejectedCa(site);
-    assert.deepEqual(blamed(), culprit, name);
+    assert.deepEqual(takeBlamedFiles(), culprit, name);
     buildRedisFiles(site, HOST);
     folders.push(cwd);
   }
@@ -100,12 +100,12 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', { s
 });
 
 test('deploy files warns until the CA is reissued with the same key', { skip }, async (t) => {
-  const { site, cwd, blamed } = await install(t, buildIssueCommand('ca', IS_CA));
+  const { site, cwd, takeBlamedFiles } = await install(t, buildIssueCommand('ca', IS_CA));
   site.secrets.get('root-key');
   writeDeploymentFiles(site, path.join(site.dir, 'out'), []);
-  assert.deepEqual(blamed(), ['ca.crt']);
+  assert.deepEqual(takeBlamedFiles(), ['ca.crt']);
   const reissue = `openssl req -x509 -key ca.key -subj /CN=ca -out ca.crt ${IS_CA} ${SIGNS}`;
   execFileSync('sh', ['-c', reissue], { cwd, stdio: 'pipe' });
   writeDeploymentFiles(site, path.join(site.dir, 'out'), []);
-  assert.deepEqual(blamed(), []);
+  assert.deepEqual(takeBlamedFiles(), []);
 });

@@ -17,7 +17,7 @@ test('reports the certificates of proxies, routes and Redis to health, under the
   const file = path.join(dir.path, 'colonnade.yaml');
   await writeFile(file, 'hosts: [a, b, c]\nrelease: r.tar.gz\nexchange: true\n');
   const { signal } = new AbortController();
-  const site = openInstallation(file, { version: '0', signal, say() {}, createSecrets: true });
+  const site = openInstallation(file, { version: '0', signal, print() {}, createSecrets: true });
   for (const part of ['proxy', 'redis', 'nats', 'exchange'] as const)
     buildInstanceFiles(site, { part, host: 'a' });
   assert.deepEqual(

@@ -20,11 +20,11 @@ export type BridgeClientOptions = {
   password: string;
   master: string;
   token: string;
-  /** The mergers' public key. When it is set, `ask` encrypts its requests and accepts only encrypted replies. */
+  /** The mergers' public key. When it is set, `requestPillar` encrypts its requests and accepts only encrypted replies. */
   bridgeKey?: string | undefined;
   tls?: RedisOptions['tls'];
   /** Finds Redis through these Sentinels instead of `host` and `port`. */
-  through?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
+  sentinelOptions?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
   /**
    * Reads all replies over one connection, which suits a long-lived client with many concurrent requests. Salt's
    * workers use one connection each.
@@ -49,7 +49,7 @@ export type BridgeClient = AsyncDisposable & {
    * @throws ColonnadeError `unavailable` (no merger, no reply in time, or a reply that cannot be decrypted),
    * `overloaded`, `redis_unavailable`
    */
-  ask: RequestPillar;
+  requestPillar: RequestPillar;
   /** Adds a payload unchanged and returns the entry's ID, so that tests can send what a broken master would. */
   sendRaw(payload: string | Buffer): Promise<string>;
   /** Waits for the unencrypted reply to an entry. Returns undefined if none arrives in time. */
@@ -72,7 +72,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       enableReadyCheck: false,
       lazyConnect: true,
       enableAutoPipelining,
-      ...options.through,
+      ...options.sentinelOptions,
       ...(tls === undefined ? {} : { tls }),
     });
   const commands = ignoreErrorEvents(open(sharedReader));
@@ -97,7 +97,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       const reply = await pop(entryId, waitMs);
       return reply && readReply(reply.toString());
     },
-    async ask({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
+    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
       if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
       const seal = sealPromise && (await sealPromise);
       const text = writeBridgeRequest({

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 20_000;
  */
 export async function findFailingChecks({ url }: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
   let reasons: string[] = [];
-  const isReady = await poll({ limitMs: TIMEOUT_MS, pause: 50 }, async () => {
+  const isReady = await poll({ timeoutMs: TIMEOUT_MS, pause: 50 }, async () => {
     reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then(async (response) =>
         ((await response.json()) as Readiness).checks.flatMap(({ reason }) => reason ?? []),

@@ -18,7 +18,7 @@ test('an open log is rotated only if it has a limit and has reached it', async (
   for (const maxMib of [undefined, 2, 1]) {
     const stopped = new AbortController();
     const waitForUnexpectedExit = () => setImmediate().then(() => stopped.abort());
-    const server = { logFile, endedByItself: waitForUnexpectedExit } as unknown as RunningServer;
+    const server = { logFile, waitForUnexpectedExit } as unknown as RunningServer;
     await keepRunning('server', server, assert.fail, stopped.signal, maxMib);
     sizes.push((await log.stat()).size);
   }

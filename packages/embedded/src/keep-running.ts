@@ -24,7 +24,7 @@ export async function keepRunning(
   while (!stopSignal.aborted) {
     const startedMs = performance.now();
     const rotation = logMib === undefined ? undefined : startLogRotation(server.logFile, logMib, report);
-    const exit = await server.endedByItself();
+    const exit = await server.waitForUnexpectedExit();
     // A restart looks for the ready line at an offset in the log, so the log must not shrink meanwhile.
     await rotation?.stop();
     if (stopSignal.aborted) return;

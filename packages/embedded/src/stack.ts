@@ -233,7 +233,7 @@ async function waitUntilReady(service: ServiceProcess, report: ReportProgress): 
 /** Returns a function that reports whether the current process has exited unexpectedly. */
 function watchExit(server: RunningServer): () => boolean {
   let hasExited = false;
-  void server.endedByItself().then(() => {
+  void server.waitForUnexpectedExit().then(() => {
     hasExited = true;
   });
   return () => hasExited;
@@ -295,7 +295,7 @@ async function provisionWithRetries(
     reason = message;
     reportProgress();
   };
-  await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () =>
+  await retry({ timeoutMs: Infinity, pause: 25, isTransient, onFailure }, () =>
     provision(nats, secrets, options),
   );
 }

@@ -111,7 +111,7 @@ export async function start(options: StartOptions): Promise<void> {
   // master's password.
   cleanup.use(await watchRedisUsers(redisUsers, stack.redis, report));
   warnings.push(...(await listReadinessWarnings(stack)));
-  const stopRequested = signals.untilStop();
+  const stopRequested = signals.waitForStop();
   if (options.once) {
     for (const warning of warnings) report(warning);
     return;
@@ -170,7 +170,7 @@ async function loadAndShowSample(
     token: credentials.token,
     bridgeKey: stack.secrets.bridgeKey?.publicKey,
   });
-  const demo = await runDemo(bridge.ask, api, DEMO_MINION.master, DEMO_MINION.minionId);
+  const demo = await runDemo(bridge.requestPillar, api, DEMO_MINION.master, DEMO_MINION.minionId);
   const { pillar, explanation } = demo;
   const document = { pillar, explanation: encodeTree(zExplainResponse, explanation), api: stack.api.url };
   process.stdout.write(options.json ? `${stringifyOrdered(document)}\n` : `\n${formatDemoResult(demo)}\n\n`);
@@ -240,14 +240,14 @@ function listParts(stack: Stack): readonly (readonly [string, RunningServer])[] 
 
 /**
  * Handles termination signals. During startup, a signal makes this process and its children exit immediately. After
- * `untilStop` is called, a signal resolves its promise instead. Further signals are ignored, because npm forwards a
+ * `waitForStop` is called, a signal resolves its promise instead. Further signals are ignored, because npm forwards a
  * second copy of any signal sent to the process group.
  */
-function watchSignals(): { untilStop(): Promise<void> } {
+function watchSignals(): { waitForStop(): Promise<void> } {
   let onSignal = (): void => process.exit(130);
   for (const signal of STOP_SIGNALS) process.removeAllListeners(signal).on(signal, () => onSignal());
   return {
-    untilStop: () =>
+    waitForStop: () =>
       new Promise((resolve) => {
         onSignal = resolve;
       }),

@@ -38,7 +38,7 @@ export function convertMinionFiles(
       notes,
     });
   }
-  return { records, problems, notes, sealed: matchedSecretGlobs };
+  return { records, problems, notes, matchedSecretGlobs };
 }
 
 export type PillarTarget =

@@ -19,5 +19,5 @@ export type ConversionResult = {
   problems: FileProblem[];
   notes: FileWarning[];
   /** The `secrets` globs that matched at least one pillar. */
-  sealed: ReadonlySet<string>;
+  matchedSecretGlobs: ReadonlySet<string>;
 };

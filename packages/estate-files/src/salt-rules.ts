@@ -24,7 +24,7 @@ export function buildRuleRecords(
   const targets = entries.flatMap((entry) => (entry.kind === 'collection' && entry.id === id ? [entry] : []));
   // Rules don't support [sets], and one condition is reserved for the master.
   const globs = targets
-    .filter(({ takes, match }) => takes !== undefined && !match.includes('['))
+    .filter(({ matchesMinion, match }) => matchesMinion !== undefined && !match.includes('['))
     .slice(0, LIMITS.ruleConditions - 1);
   const any = globs.map(({ match }): CollectionRule => ({ field: 'minion_id', op: 'glob', pattern: match }));
   const rule: CollectionRule = { all: [{ field: 'master', op: 'eq', value: master }, { any }] };

@@ -7,7 +7,7 @@ export type TopEntry = { match: string; names: readonly string[] } & (
   | { kind: 'root' }
   | { kind: 'minions'; ids: readonly string[] }
   /** `takes` tests whether the target matches a minion. It is undefined if the minion's ID alone can't decide that. */
-  | { kind: 'collection'; id: string; takes: ((minion: string) => boolean) | undefined }
+  | { kind: 'collection'; id: string; matchesMinion: ((minion: string) => boolean) | undefined }
 );
 
 export type TopOptions = {
@@ -67,7 +67,7 @@ function parseTarget(
   if (Object.hasOwn(collections, match)) {
     const isGlob = isPlain && GLOB.test(match);
     const matchesMinion = isGlob ? (minion: string) => matchesGlob(match, minion) : undefined;
-    return { match, names, kind: 'collection', id: collections[match] as string, takes: matchesMinion };
+    return { match, names, kind: 'collection', id: collections[match] as string, matchesMinion };
   }
   if (isPlain && match === '*') return { match, names, kind: 'root' };
   const ids = matcher === 'list' ? match.split(',') : [match];

@@ -49,7 +49,7 @@ export interface HistoryStore {
     query: Omit<NewestVersionsQuery, 'fromTick'>,
   ): Promise<readonly VersionMetadata[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
-  keepOutlined(pids: readonly string[]): Promise<readonly string[]>;
+  filterEverOutlined(pids: readonly string[]): Promise<readonly string[]>;
   /** Lists every pillar that was in a scope at this tick or later, in order, and possibly some that left earlier. */
   listScopePids(pillarenv: string, since: number): Promise<readonly string[]>;
   /** Returns at most `limit` of the pillars that were ever in a scope, restricted to `pids` if given. */

@@ -110,15 +110,17 @@ export interface EstateStore
    * Records when a token was last used. Ignores a deleted token, or a time earlier than the recorded one. Neither the
    * clock nor the token's tick changes.
    */
-  noteTokenUse(id: string, atMs: number): Promise<void>;
+  recordTokenUse(id: string, atMs: number): Promise<void>;
   /** Stores evidence about minions, without advancing the clock. */
-  noteMinions(evidence: MinionEvidence): Promise<void>;
+  recordMinionEvidence(evidence: MinionEvidence): Promise<void>;
   /**
-   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `noteMinions` fails
+   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `recordMinionEvidence` fails
    * with `unavailable`. Stores without roles omit this method.
    */
-  canKeepEvidence?(): Promise<boolean>;
-  findIdempotent(scope: string): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
+  canStoreEvidence?(): Promise<boolean>;
+  findSavedResponse(
+    scope: string,
+  ): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
   /** Returns the oldest `limit` rows. */
   readOutbox(limit: number): Promise<readonly OutboxRow[]>;
   /** Deletes rows up to and including this position, provided that the lease's fence is still current. */
@@ -137,7 +139,7 @@ export interface EstateStore
    * Returns the database server's disk space, or undefined if the server does not report it. Stores without a server
    * omit this method.
    */
-  readDisk?(): Promise<{ freeBytes: number; totalBytes: number } | undefined>;
+  readDiskSpace?(): Promise<{ freeBytes: number; totalBytes: number } | undefined>;
   /** The file that holds the estate. Stores with a server have none. */
   file?: NeededFile;
 }

@@ -170,7 +170,7 @@ async function dump(store: EstateStore) {
     inventories: await store.listInventories({}, FULL_PAGE),
     services: await store.listServices(FULL_PAGE),
     outbox: await store.readOutbox(1000),
-    answer: await store.findIdempotent(SAVED_RESPONSE.scope),
+    answer: await store.findSavedResponse(SAVED_RESPONSE.scope),
     keys: [await store.readClosedKids(), await store.readRewrap(), await store.countKeyUse()],
   };
 }

@@ -118,7 +118,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await useStore(getUserOptions('api'));
     for (const user of ['api', 'earlier']) {
       await using store = await openMongoStore(getUserOptions(user));
-      assert.equal((await store.readDisk?.()) !== undefined, user === 'api', `${user} and the disk`);
+      assert.equal((await store.readDiskSpace?.()) !== undefined, user === 'api', `${user} and the disk`);
     }
     assert.match(
       await captureRefusal(openMongoStore(getUserOptions('older'))),
@@ -191,9 +191,9 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await write({ kind: 'master.delete', id: 'm2', expect: undefined });
     const { clock } = await store.snapshot(query);
     const recordEvidence = () =>
-      store.noteMinions({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
+      store.recordMinionEvidence({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
     const read = async (incarnation = clock.incarnation) => [
-      await store.canKeepEvidence?.(),
+      await store.canStoreEvidence?.(),
       (await store.getMinionStates(incarnation, [web]))[0]?.state,
       await store.countMinionStates(incarnation, { state: 'current' }),
       await store.findMinionStates(incarnation, { isRejected: true }, 1),
@@ -208,17 +208,17 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await using bus = await startRealBus();
     const login = { STORE_USER: 'api', STORE_PASSWORD: 'api-password', STORE_AUTH_DATABASE: database };
     await using health = await startHealthApi(bus, { STORE_URL: url.href, ...login });
-    await health.untilNamed('minion_states', /MongoDB role doesn't cover .*updateRole/u);
-    assert.doesNotMatch(await health.lines(), /The store is unreachable/u);
+    await health.waitForFinding('minion_states', /MongoDB role doesn't cover .*updateRole/u);
+    assert.doesNotMatch(await health.fetchProblemText(), /The store is unreachable/u);
     const headers = { authorization: `Bearer ${health.token}` };
     assert.match(await (await fetch(`${health.api.url}/minions`, { headers })).text(), /"state":"unknown"/u);
 
     await using root = new MongoClient(mongo.url, { auth: { username: 'root', password: 'root-password' } });
     await root.db(database).command({ updateRole: 'api', privileges });
-    assert.equal(await store.canKeepEvidence?.(), true);
+    assert.equal(await store.canStoreEvidence?.(), true);
     await recordEvidence();
     assert.deepEqual((await read()).slice(0, 3), [true, 'current', 1]);
-    const isCleared = async () => !/MongoDB role/u.test(await health.lines());
+    const isCleared = async () => !/MongoDB role/u.test(await health.fetchProblemText());
     await waitFor('the problem to clear', isCleared, { limitMs: 120_000, everyMs: 500 });
     await write({ kind: 'minion.delete', ...web, expect: undefined });
     assert.equal(await store.countMinionStates(clock.incarnation, { state: 'current' }), 0);
@@ -242,16 +242,16 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     url.pathname = options.database;
     await using bus = await startRealBus();
     await using health = await startHealthApi(bus, { STORE_URL: url.href, STORE_CA_FILE: tls.caFile });
-    await health.untilNamed(
+    await health.waitForFinding(
       'own_certificate',
       new RegExp(`of MongoDB at ${url.host} expires within 2 days`, 'u'),
     );
     if (disk === undefined) return t.diagnostic('no disk is filled: that needs the right to mount');
-    assert.doesNotMatch(await health.lines(), /disk of MongoDB/u);
+    assert.doesNotMatch(await health.fetchProblemText(), /disk of MongoDB/u);
     const { bavail, bsize } = await statfs(disk.path);
     const filler = ['-l', String(bavail * bsize - 280 * 1024 ** 2), path.join(disk.path, 'filler')];
     await promisify(execFile)('fallocate', filler);
-    await health.untilNamed('disk', /The disk of MongoDB has \d+ MiB free/u);
+    await health.waitForFinding('disk', /The disk of MongoDB has \d+ MiB free/u);
   });
 
   test('picks up a new CA and client certificate at runtime, and ignores an invalid file', async () => {

@@ -23,16 +23,16 @@ test('reports a write that is too large or too slow for MongoDB as too large, an
   const refusal = { code: 'too_large', message: /in smaller parts/u };
 
   const text = randomBytes(128 * 1024).toString('hex');
-  const fillCache: WriteJob<void> = async ({ within }) => {
-    for (let i = 0; i < 2048; i++) await table.insertOne({ text }, within);
+  const fillCache: WriteJob<void> = async ({ queryOptions }) => {
+    for (let i = 0; i < 2048; i++) await table.insertOne({ text }, queryOptions);
   };
   await assert.rejects(queue.run(fillCache, { long: true }), refusal);
   assert.equal(await table.countDocuments(), 0);
   await store.ping();
 
   await connection.db.admin().command({ setParameter: 1, transactionLifetimeLimitSeconds: 1 });
-  const neverEnd: WriteJob<void> = async ({ within }) => {
-    for (;;) await table.findOne({}, within);
+  const neverEnd: WriteJob<void> = async ({ queryOptions }) => {
+    for (;;) await table.findOne({}, queryOptions);
   };
   await assert.rejects(queue.run(neverEnd, { long: true }), refusal);
 });

@@ -33,7 +33,7 @@ test('counting policies reads only the pillars that have a slash in their name',
   await using dir = await tempDir('statements');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
-  await store.countPillarsNamed('rule/');
+  await store.countPillarsWithPrefix('rule/');
   const count = prepare.mock.calls.find((call) => call.arguments[0].includes('count(*)'));
   assert.ok(count);
   const plan = (count.this as DatabaseSync).prepare(`EXPLAIN QUERY PLAN ${count.arguments[0]}`).all();

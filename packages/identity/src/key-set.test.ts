@@ -37,7 +37,7 @@ test('shares one fetch among concurrent callers', async () => {
   const keys = createKeySet({ fetchKeys });
   const results = await Promise.all(Array.from({ length: 20 }, () => keys.find('a')));
   assert.ok(results.every((key) => key?.alg === 'EdDSA'));
-  assert.equal(await keys.issuer(), 'https://colonnade.example');
+  assert.equal(await keys.getIssuer(), 'https://colonnade.example');
   assert.equal(state.reads, 1);
 });
 
@@ -93,13 +93,13 @@ test('trusts keys that cannot be refreshed for a limited time, and recovers afte
   now += 1;
   await assert.rejects(keys.find('a'), { code: 'kms_unavailable' });
   await assert.rejects(keys.find('b'), { code: 'kms_unavailable' });
-  await assert.rejects(keys.published(), { code: 'kms_unavailable' });
+  await assert.rejects(keys.getPublishedKeys(), { code: 'kms_unavailable' });
   // Only identity keys can be barred.
-  assert.ok(await keys.findOfMasters('m'));
+  assert.ok(await keys.findMasterKey('m'));
   state.isAway = false;
   now += 1;
   assert.ok(await keys.find('a'));
-  assert.equal((await keys.published()).keys.length, 1);
+  assert.equal((await keys.getPublishedKeys()).keys.length, 1);
 });
 
 test('drops a barred key at the maximum cache age, however often other keys are looked up', async () => {
@@ -136,10 +136,10 @@ test('uses a key for either master tokens or identities, never both', async () =
   const { state, fetchKeys } = newIssuer('a', 'm');
   state.masterKids = ['m'];
   const keys = createKeySet({ fetchKeys });
-  assert.deepEqual([await keys.find('m'), await keys.findOfMasters('a')], [undefined, undefined]);
-  assert.ok((await keys.find('a')) && (await keys.findOfMasters('m')));
+  assert.deepEqual([await keys.find('m'), await keys.findMasterKey('a')], [undefined, undefined]);
+  assert.ok((await keys.find('a')) && (await keys.findMasterKey('m')));
   assert.deepEqual(
-    (await keys.published()).keys.map(({ kid }) => kid),
+    (await keys.getPublishedKeys()).keys.map(({ kid }) => kid),
     ['a'],
   );
 });

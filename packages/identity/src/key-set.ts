@@ -22,7 +22,7 @@ export type KeySet = {
    * Returns the `iss` of workload tokens.
    * @throws ColonnadeError `kms_unavailable` if the keys have never been fetched
    */
-  issuer(): Promise<string>;
+  getIssuer(): Promise<string>;
   /**
    * Returns the identity public key with this ID, or undefined if the KMS doesn't know it.
    * @throws ColonnadeError `kms_unavailable` if the keys have never been fetched, are too old, or cannot be refetched
@@ -33,12 +33,12 @@ export type KeySet = {
    * Like `find`, but for master tokens. These keys have no age limit because they are never barred: their tokens are
    * revoked in the estate instead.
    */
-  findOfMasters(kid: string | undefined): Promise<VerifyKey | undefined>;
+  findMasterKey(kid: string | undefined): Promise<VerifyKey | undefined>;
   /**
    * Returns the identity keys in their published form.
    * @throws ColonnadeError `kms_unavailable`, like `find`
    */
-  published(): Promise<{ issuer: string; keys: readonly PublicJwk[] }>;
+  getPublishedKeys(): Promise<{ issuer: string; keys: readonly PublicJwk[] }>;
 };
 
 export type KeySetOptions = {
@@ -110,14 +110,14 @@ export function createKeySet(options: KeySetOptions): KeySet {
   };
 
   return {
-    issuer: async () => (await get()).jwks.issuer,
+    getIssuer: async () => (await get()).jwks.issuer,
     async find(kid) {
       const key = await findIn('identities', kid);
       checkAge();
       return key;
     },
-    findOfMasters: (kid) => findIn('masters', kid),
-    async published() {
+    findMasterKey: (kid) => findIn('masters', kid),
+    async getPublishedKeys() {
       await get();
       await refresh(false);
       checkAge();

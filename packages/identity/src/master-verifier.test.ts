@@ -18,7 +18,7 @@ async function setUp() {
     master_kids: ['k1'],
   });
   const verify = createMasterVerifier({
-    findKey: createKeySet({ fetchKeys }).findOfMasters,
+    findKey: createKeySet({ fetchKeys }).findMasterKey,
     verifyWorkload: () => assert.fail(),
   });
   const validClaims = {

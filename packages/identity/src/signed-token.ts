@@ -32,10 +32,10 @@ export function toTokenError(error: unknown, subject: string, invalidReason: str
 }
 
 type TokenRules<K extends VerifyKey, T> = {
-  /** See `toTokenError` for `subject` and `not`. */
+  /** See `toTokenError` for `subject` and `invalidReason`. */
   subject: string;
-  not: string;
-  find(kid: string | undefined): Promise<K | undefined>;
+  invalidReason: string;
+  findKey(kid: string | undefined): Promise<K | undefined>;
   options(): Promise<JWTVerifyOptions> | JWTVerifyOptions;
   /**
    * Extracts the token's content from its claims.
@@ -55,7 +55,7 @@ const MAX_CACHED_TOKENS = 1000;
  * Creates a verifier for one kind of signed token. Each key works only with its own algorithm, which defeats both
  * `none` and the use of a public key as a shared secret. The signature is verified once, but the expiry and the key's
  * presence are checked on every call.
- * @returns a function that throws ColonnadeError `unauthorized`, or whatever `find` and `options` throw
+ * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `options` throw
  */
 export function createTokenCheck<K extends VerifyKey, T extends { kid: string; expiresAtMs: number }>(
   rules: TokenRules<K, T>,
@@ -66,7 +66,7 @@ export function createTokenCheck<K extends VerifyKey, T extends { kid: string; e
     const digest = hash('sha256', token, 'base64');
     const cached = cache.get(digest);
     if (cached !== undefined && rules.nowMs() < cached.content.expiresAtMs) {
-      const key = await rules.find(cached.content.kid);
+      const key = await rules.findKey(cached.content.kid);
       // There is no need to check `nbf` again, because time only moves forward.
       if (key?.publicKey === cached.key.publicKey) return { content: cached.content, key };
     }
@@ -79,14 +79,14 @@ export function createTokenCheck<K extends VerifyKey, T extends { kid: string; e
 }
 
 async function checkSignature<K extends VerifyKey, T>(
-  { subject, not, find, options, read, nowMs }: TokenRules<K, T>,
+  { subject, invalidReason, findKey, options, read, nowMs }: TokenRules<K, T>,
   token: string,
 ): Promise<VerifiedToken<K, T>> {
   const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
-  if (!isCompactToken(token)) throw refuse(not);
+  if (!isCompactToken(token)) throw refuse(invalidReason);
   let usedKey: { kid: string; key: K } | undefined;
   const resolveKey = async ({ kid, alg }: { kid?: string; alg?: string }) => {
-    const key = kid === undefined ? undefined : await find(kid);
+    const key = kid === undefined ? undefined : await findKey(kid);
     if (key === undefined) throw refuse('is signed with an unknown key');
     if (key.alg !== alg) throw refuse('is signed with an algorithm that does not match its key');
     usedKey = { kid: kid as string, key };
@@ -101,6 +101,6 @@ async function checkSignature<K extends VerifyKey, T>(
     const { kid, key }: { kid: string; key: K } = usedKey;
     return { content: read(payload, kid), key };
   } catch (error) {
-    throw toTokenError(error, subject, not);
+    throw toTokenError(error, subject, invalidReason);
   }
 }

@@ -24,7 +24,7 @@ function createFakeBucket() {
   return {
     bucket,
     beat: () => put(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: bucket.seq })),
-    say: (task: string, live: boolean, expires_at_ms: number | null = null) =>
+    putTask: (task: string, live: boolean, expires_at_ms: number | null = null) =>
       put(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms })),
     async read(afterSeq: number): Promise<readonly Entry[]> {
       bucket.reads += 1;
@@ -59,43 +59,43 @@ function startHeartbeats(bucket: ReturnType<typeof createFakeBucket>): Disposabl
 test('accepts a live task and rejects one that is ended, unknown or expired', async () => {
   const bucket = createFakeBucket();
   using _heartbeats = startHeartbeats(bucket);
-  bucket.say('a/ü:b', true);
-  bucket.say('late', true, Date.now() - 1);
-  bucket.say('soon', true, Date.now() + 60_000);
+  bucket.putTask('a/ü:b', true);
+  bucket.putTask('late', true, Date.now() - 1);
+  bucket.putTask('soon', true, Date.now() + 60_000);
   await using view = openView(bucket);
   await waitUntilLive(view, 'a/ü:b');
   assert.equal(await getResultCode(view.requireLive('soon')), 'ok');
   for (const task of ['late', 'never', '', 'beat'])
     assert.equal(await getResultCode(view.requireLive(task)), 'unauthorized');
-  bucket.say('a/ü:b', false);
+  bucket.putTask('a/ü:b', false);
   await waitFor('its end', async () => (await getResultCode(view.requireLive('a/ü:b'))) === 'unauthorized');
 });
 
 test('looks up a newly created task immediately', async () => {
   const bucket = createFakeBucket();
   using _heartbeats = startHeartbeats(bucket);
-  bucket.say('old', true);
+  bucket.putTask('old', true);
   const view = createTaskView({ read: bucket.read, staleMs: 5000 });
   await waitUntilLive(view, 'old');
-  bucket.say('new', true);
+  bucket.putTask('new', true);
   assert.equal(await getResultCode(view.requireLive('new')), 'ok');
 });
 
 test('reads again to find a task that was created during a read', async () => {
   const bucket = createFakeBucket();
   using _heartbeats = startHeartbeats(bucket);
-  bucket.say('old', true);
+  bucket.putTask('old', true);
   const view = createTaskView({ read: bucket.read, staleMs: 5000 });
   await waitUntilLive(view, 'old');
   const pendingRefresh = view.refresh();
-  bucket.say('new', true);
+  bucket.putTask('new', true);
   assert.equal(await getResultCode(view.requireLive('new')), 'ok');
   await pendingRefresh;
 });
 
 test('accepts nothing until a second heartbeat, because the first may be as old as the bucket', async () => {
   const bucket = createFakeBucket();
-  bucket.say('a', true);
+  bucket.putTask('a', true);
   bucket.beat();
   await using view = openView(bucket);
   await waitFor('some reads', () => bucket.bucket.reads > 5);
@@ -106,7 +106,7 @@ test('accepts nothing until a second heartbeat, because the first may be as old 
 
 test('accepts nothing when heartbeats or replies stop, and recovers by itself', async () => {
   const bucket = createFakeBucket();
-  bucket.say('a', true);
+  bucket.putTask('a', true);
   await using view = openView(bucket, { staleMs: 40 });
   {
     using _heartbeats = startHeartbeats(bucket);
@@ -131,12 +131,12 @@ test('accepts nothing when heartbeats or replies stop, and recovers by itself', 
 
 test('starts over when the bucket is recreated, and forgets the tasks of the old one', async () => {
   const bucket = createFakeBucket();
-  for (let i = 0; i < 50; i += 1) bucket.say(`t${i}`, true);
+  for (let i = 0; i < 50; i += 1) bucket.putTask(`t${i}`, true);
   await using view = openView(bucket, { staleMs: 60 });
   using _heartbeats = startHeartbeats(bucket);
   await waitUntilLive(view, 't1');
   bucket.clear();
-  bucket.say('t2', true);
+  bucket.putTask('t2', true);
   await waitFor(
     'the old one to be forgotten',
     async () => (await getResultCode(view.requireLive('t1'))) === 'unauthorized',

@@ -30,7 +30,7 @@ export type TaskViewOptions = {
   nowMs?: () => number;
   staleMs?: number;
   /** Called when a read for `requireLive` fails. */
-  onFault?: (error: unknown) => void;
+  onError?: (error: unknown) => void;
 };
 
 /**
@@ -39,7 +39,7 @@ export type TaskViewOptions = {
  * refused.
  */
 export function createTaskView(options: TaskViewOptions): TaskView {
-  const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onFault = () => {} } = options;
+  const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onError = () => {} } = options;
   let liveTasks = new Map<string, number | null>();
   let seq = 0;
   let heartbeatAtMs = Number.NEGATIVE_INFINITY;
@@ -75,9 +75,9 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     async requireLive(task) {
       // The bucket may hold a new task that this view hasn't read yet.
       const wasReading = isReading;
-      if (isStale() || !liveTasks.has(task)) await refresh().catch(onFault);
+      if (isStale() || !liveTasks.has(task)) await refresh().catch(onError);
       // The read that was under way may have begun before the task was written.
-      if (wasReading && !isStale() && !liveTasks.has(task)) await refresh().catch(onFault);
+      if (wasReading && !isStale() && !liveTasks.has(task)) await refresh().catch(onError);
       if (isStale())
         throw new ColonnadeError(
           'unavailable',

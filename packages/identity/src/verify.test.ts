@@ -22,7 +22,7 @@ const KEYS = {
 } as const;
 
 const verify = createWorkloadVerifier({
-  keys: { issuer: async () => ISSUER, find: async (kid) => KEYS[kid as keyof typeof KEYS] },
+  keys: { getIssuer: async () => ISSUER, find: async (kid) => KEYS[kid as keyof typeof KEYS] },
   audience: WORKLOAD_AUDIENCE,
   nowMs: () => NOW_S * 1000,
 });
@@ -196,7 +196,7 @@ test('stops accepting a cached token once it expires or its key is removed', asy
   const state = { nowMs: NOW_S * 1000, kids: ['e1'] as string[] };
   const cachingVerify = createWorkloadVerifier({
     keys: {
-      issuer: async () => ISSUER,
+      getIssuer: async () => ISSUER,
       find: async (kid) => (state.kids.includes(kid ?? '') ? KEYS[kid as keyof typeof KEYS] : undefined),
     },
     audience: WORKLOAD_AUDIENCE,

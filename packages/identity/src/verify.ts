@@ -29,7 +29,7 @@ export type WorkloadIdentity = {
 
 /** A source of public keys: either a `KeySet` or the KMS's own keys. */
 export type VerifyKeys<K extends VerifyKey = VerifyKey> = {
-  issuer(): Promise<string>;
+  getIssuer(): Promise<string>;
   find(kid: string | undefined): Promise<K | undefined>;
 };
 
@@ -56,15 +56,15 @@ export function createWorkloadCheck<K extends VerifyKey>({
 }: VerifyOptions<K>): (token: string) => Promise<VerifiedToken<K, WorkloadIdentity>> {
   const check = createTokenCheck<K, WorkloadIdentity>({
     subject: 'the identity',
-    not: 'is not a token of a workload',
+    invalidReason: 'is not a token of a workload',
     nowMs,
     read: parseIdentity,
-    find: (kid) => keys.find(kid),
+    findKey: (kid) => keys.find(kid),
     options: async () => ({
       algorithms: ['EdDSA', 'ES256'],
       typ: WORKLOAD_TOKEN_TYP,
       clockTolerance: WORKLOAD_SKEW_S,
-      issuer: await keys.issuer(),
+      issuer: await keys.getIssuer(),
       audience,
       requiredClaims: ['sub', 'iat', 'nbf', 'exp', 'jti'],
     }),
@@ -100,9 +100,9 @@ export function createMasterVerifier(deps: {
   const { findKey, verifyWorkload, nowMs = Date.now } = deps;
   const checkAdminCreatedToken = createTokenCheck({
     subject: "the master's token",
-    not: 'is not a token of the KMS',
+    invalidReason: 'is not a token of the KMS',
     nowMs,
-    find: findKey,
+    findKey,
     options: () => masterTokenRules,
     read: ({ sub, jti, exp }, kid) => {
       // Claims can hold any value, whatever the library's types say.

@@ -26,7 +26,7 @@ type KeyChange = z.output<typeof zKeyChange>;
 export type KeyDecision = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
 
 type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
-export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyDestruction> };
+export type KeyRules = { minVersion: number; destructions: ReadonlyMap<number, KeyDestruction> };
 
 /** Replays the decisions in order to get the current rules. */
 function replayChanges(changes: readonly KeyChange[]): KeyRules {
@@ -44,7 +44,7 @@ function replayChanges(changes: readonly KeyChange[]): KeyRules {
     else if (op === 'undestroy') destructions.delete(version);
     else if (destruction !== undefined) destructions.set(version, { ...destruction, isErased: true });
   }
-  return { minVersion, ends: destructions };
+  return { minVersion, destructions };
 }
 
 /** The state of a version at the time of a decision about it. */
@@ -62,7 +62,7 @@ export function assertSafeDecision(
 ): void {
   if (status.state === undefined)
     throw new ColonnadeError('not_found', 'there is no such version of the key');
-  const destruction = rules.ends.get(version);
+  const destruction = rules.destructions.get(version);
   switch (op) {
     case 'min-version':
       if (version <= status.activeVersion) return;
@@ -118,7 +118,7 @@ export async function openChangeLog(state: KmsState, dir: string, name: string):
     if (change?.number === number && change.name === name) return change;
     throw new ColonnadeError(
       'misconfigured',
-      `${state.place(file)} is missing, or its content does not match its name`,
+      `${state.locate(file)} is missing, or its content does not match its name`,
     );
   };
   const log: ChangeLog = {

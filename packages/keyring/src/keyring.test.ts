@@ -55,19 +55,19 @@ test('replicas that start together agree on one key', async () => {
 test('adopts a configured KEK as version 1 and keeps its kid', async () => {
   await using world = await createFixture();
   const first = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  const ring = await world.open({ first });
+  const ring = await world.open({ initialKek: first });
   assert.deepEqual(listStates(ring), ['core-kek-v1 active']);
   await ring.rotate();
   world.clock.ms += 1000;
   assert.deepEqual(listStates(ring), ['core-kek-v1 retired', 'pillars-v2 active']);
   assert.ok((await world.open()).find('core-kek-v1')?.key.equals(first.key));
-  await world.open({ first });
+  await world.open({ initialKek: first });
   const otherKek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  await assert.rejects(world.open({ first: otherKek }), {
+  await assert.rejects(world.open({ initialKek: otherKek }), {
     code: 'misconfigured',
     message: /differs from the one in the keyring/u,
   });
-  await assert.rejects(world.open({ first: { ...first, kid: 'late' } }), {
+  await assert.rejects(world.open({ initialKek: { ...first, kid: 'late' } }), {
     code: 'misconfigured',
     message: /not in the keyring/u,
   });

@@ -36,7 +36,7 @@ export type Keyring = KekProvider & {
    */
   ageMs(): number | undefined;
   /** Whether another process has changed the root key, in which case this process must not create any new keys. */
-  isMoved(): boolean;
+  hasRootKeyChanged(): boolean;
   /**
    * Creates the next version, which becomes active once every replica has had time to load it.
    * @param noticeMs an additional delay of at most `MAX_NOTICE_MS`. A rotation without one overtakes such a version,
@@ -77,7 +77,7 @@ export type KeyringOptions = {
   /** Keys encrypted with this root key are re-encrypted with `root`. Pillar values don't change. */
   oldRoot?: RootKey | undefined;
   /** Becomes version 1 of an empty keyring. An existing keyring must already contain it. */
-  first?: Kek | undefined;
+  initialKek?: Kek | undefined;
   /** The delay between creating a version and first using it. */
   prepublishMs: number;
   nowMs?: () => number;
@@ -96,7 +96,7 @@ export const MAX_NOTICE_MS = 3_600_000;
 /**
  * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
  * exactly one creates it.
- * @throws ColonnadeError `misconfigured` for the wrong root key, a corrupt file, or a `first` key that doesn't match
+ * @throws ColonnadeError `misconfigured` for the wrong root key, a corrupt file, or a `initialKek` key that doesn't match
  */
 export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const { state, name, prepublishMs, nowMs = Date.now } = options;
@@ -146,11 +146,11 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     return hasPendingVersion(blockingFiles, nowMs(), maxPendingMs);
   };
   const createVersion = (version: number, activeFromMs: number, importedKek?: Kek) =>
-    versionFiles.make(version, { nowMs: nowMs(), activeFromMs }, importedKek);
+    versionFiles.create(version, { nowMs: nowMs(), activeFromMs }, importedKek);
 
   await refresh();
   if (files().length === 0) {
-    await createVersion(1, nowMs(), options.first);
+    await createVersion(1, nowMs(), options.initialKek);
     await refresh();
   }
   assertKekInKeyring(options, versionFiles);
@@ -165,9 +165,9 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       return { kid: version.kid, key };
     },
     find(kid) {
-      const { minVersion, ends } = log.rules();
+      const { minVersion, destructions } = log.rules();
       const { file, key } = versionFiles.find(kid) ?? {};
-      if (file === undefined || file.version < minVersion || ends.has(file.version)) return undefined;
+      if (file === undefined || file.version < minVersion || destructions.has(file.version)) return undefined;
       return key && { kid, key };
     },
     async prepare(encryptions) {
@@ -181,14 +181,14 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     versions: listVersions,
     minVersion: () => log.rules().minVersion,
     ageMs: () =>
-      versionFiles.isMoved()
+      versionFiles.hasRootKeyChanged()
         ? undefined
         : getActiveVersionAgeMs(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS),
-    isMoved: versionFiles.isMoved,
+    hasRootKeyChanged: versionFiles.hasRootKeyChanged,
     async rotate(noticeMs = 0) {
       await refresh();
       const next = Math.max(...files().map(({ version }) => version)) + 1;
-      if (versionFiles.isMoved())
+      if (versionFiles.hasRootKeyChanged())
         throw new ColonnadeError(
           'conflict',
           `the key ${name} is now encrypted with another root key: rotate on a replica that has the new root key, and restart this replica with it`,
@@ -208,7 +208,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     async eraseDue(record = (_, erase) => erase()) {
       const erased: KeyVersion[] = [];
       for (const { version, sealed } of files()) {
-        const destruction = log.rules().ends.get(version);
+        const destruction = log.rules().destructions.get(version);
         if (destruction === undefined || sealed === null || nowMs() < destruction.eraseAfterMs) continue;
         const erase = async () => {
           if (!destruction.isErased) await applyDecision({ op: 'erase', version, erase_after_ms: null });
@@ -227,24 +227,27 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
  * A KEK that is configured alongside a keyring must be part of it. Encrypting with one key and decrypting with another
  * would lose data.
  */
-function assertKekInKeyring({ first, name }: KeyringOptions, versionFiles: Pick<VersionFiles, 'find'>): void {
-  if (first === undefined) return;
-  const existing = versionFiles.find(first.kid);
-  if (existing?.key?.equals(first.key) === true || existing?.file.destroyed_at_ms != null) return;
+function assertKekInKeyring(
+  { initialKek, name }: KeyringOptions,
+  versionFiles: Pick<VersionFiles, 'find'>,
+): void {
+  if (initialKek === undefined) return;
+  const existing = versionFiles.find(initialKek.kid);
+  if (existing?.key?.equals(initialKek.key) === true || existing?.file.destroyed_at_ms != null) return;
   const problem = existing === undefined ? 'is not in the keyring' : 'differs from the one in the keyring';
   throw new ColonnadeError(
     'misconfigured',
-    `the KEK ${first.kid} ${problem} (key ${name}). A KEK can only be imported into an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or provide the KEK that the keyring has`,
+    `the KEK ${initialKek.kid} ${problem} (key ${name}). A KEK can only be imported into an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or provide the KEK that the keyring has`,
   );
 }
 
 function toKeyVersions(
   files: readonly VersionFile[],
-  { ends }: KeyRules,
+  { destructions }: KeyRules,
   useCounter: KeyUseCounter,
   nowMs: number,
 ): KeyVersion[] {
-  const states = computeVersionStates(files, nowMs, ends);
+  const states = computeVersionStates(files, nowMs, destructions);
   return files
     .toSorted((a, b) => a.version - b.version)
     .map(({ version, kid, created_at_ms, active_from_ms }) => ({
@@ -253,8 +256,8 @@ function toKeyVersions(
       created_at_ms,
       active_from_ms,
       state: states.get(version) as KeyState,
-      destroyed_at_ms: ends.get(version)?.destroyedAtMs ?? null,
-      erase_after_ms: ends.get(version)?.eraseAfterMs ?? null,
+      destroyed_at_ms: destructions.get(version)?.destroyedAtMs ?? null,
+      erase_after_ms: destructions.get(version)?.eraseAfterMs ?? null,
       encryptions: useCounter.count(version),
     }));
 }
@@ -298,6 +301,6 @@ function openUseCounter(state: KmsState, dir: string): KeyUseCounter {
         throw error;
       }
     },
-    count: (version) => state.total(getCounterFile(version)) * KEY_USES_PER_BYTE,
+    count: (version) => state.readCounter(getCounterFile(version)) * KEY_USES_PER_BYTE,
   };
 }

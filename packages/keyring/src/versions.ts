@@ -115,14 +115,18 @@ export type VersionFiles = {
    * Whether any version is encrypted with a root key that this process doesn't have. If so, a version created here
    * would be encrypted with a retired root key.
    */
-  isMoved(): boolean;
+  hasRootKeyChanged(): boolean;
   /**
    * Loads versions that other replicas have created, and re-encrypts any that still use the old root key. Returns
    * whether anything changed.
    */
   refresh(): Promise<boolean>;
   /** Returns false if a version with this number already exists. */
-  make(version: number, times: { nowMs: number; activeFromMs: number }, importedKek?: Kek): Promise<boolean>;
+  create(
+    version: number,
+    times: { nowMs: number; activeFromMs: number },
+    importedKek?: Kek,
+  ): Promise<boolean>;
   /** Removes the key but keeps the file, as a record that the version existed. */
   erase(version: number, destroyedAtMs: number): Promise<void>;
 };
@@ -167,9 +171,9 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
       for (const entry of loaded.values()) if (entry.file.kid === kid) return entry;
       return undefined;
     },
-    isMoved: () => [...loaded.values()].some(({ file }) => hasUnknownRootKey(file, options)),
+    hasRootKeyChanged: () => [...loaded.values()].some(({ file }) => hasUnknownRootKey(file, options)),
     refresh,
-    async make(version, { nowMs, activeFromMs }, importedKek) {
+    async create(version, { nowMs, activeFromMs }, importedKek) {
       const bytes = importedKek?.key.export() ?? randomFillSync(Buffer.allocUnsafeSlow(KEY_BYTES));
       const kid = importedKek?.kid ?? `${name}-v${version}`;
       try {
@@ -203,7 +207,7 @@ async function readVersion(state: KmsState, dir: string, entry: string, name: st
   if (matchesName) return file;
   throw new ColonnadeError(
     'misconfigured',
-    `${state.place(path.join(dir, entry))} contains a version that does not match its file name`,
+    `${state.locate(path.join(dir, entry))} contains a version that does not match its file name`,
   );
 }
 

@@ -35,14 +35,14 @@ export function buildPillar(
   for (const key of keys) {
     if (!hasOutlineLayer(key)) pillar[key.name] = mergeValues(key.layers.map(getPlainValue), key.strategy);
     else if (!isHiddenKey(key)) {
-      resolver ??= createOutlineResolver(createKeyFinder(keys), { facts, grains, opened: plaintexts });
+      resolver ??= createOutlineResolver(createKeyFinder(keys), { facts, grains, plaintexts });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
         if (!isStopName(key.name)) pillar[key.name] = attachRawJson({}, json);
         continue;
       }
       const { value, isMarked } = resolver.resolve(key.name);
-      if (resolver.faults[0] !== undefined) throw toResolveError(resolver.faults[0]);
+      if (resolver.problems[0] !== undefined) throw toResolveError(resolver.problems[0]);
       pillar[key.name] = value;
       if (isMarked) marked.push(key.name);
     }

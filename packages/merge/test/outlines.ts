@@ -41,19 +41,19 @@ export function deliver(names: LayersByName, mode: 'opened' | 'blind' = 'opened'
   const keys = new Map(selectNeededKeys(allKeys).map((key) => [key.name, key]));
   const facts = buildMinionFacts('m1', 'web-1.example');
   const opened = mode === 'blind' ? undefined : plaintexts;
-  const { resolve, faults } = createOutlineResolver((name) => keys.get(name), {
+  const { resolve, problems } = createOutlineResolver((name) => keys.get(name), {
     facts,
-    opened,
+    plaintexts: opened,
   });
   const pillar = [...keys.values()]
     .filter((key) => !isHiddenKey(key))
     .map(({ name }) => [name, resolve(name).value] as const);
   // The merger's fast path must give the same result.
-  const fastResolver = createOutlineResolver((name) => keys.get(name), { facts, opened: plaintexts });
+  const fastResolver = createOutlineResolver((name) => keys.get(name), { facts, plaintexts });
   const jsons = mode === 'blind' ? [] : pillar.map(([name]) => fastResolver.resolveJson(name));
-  if (faults[0] !== undefined) {
+  if (problems[0] !== undefined) {
     assert.ok(mode === 'blind' || jsons.includes(undefined));
-    throw toResolveError(faults[0]);
+    throw toResolveError(problems[0]);
   }
   for (const [i, json] of jsons.entries()) {
     const text = stringifyOrdered(pillar[i]?.[1] ?? null);

@@ -82,7 +82,7 @@ export function looksLikeDefinition(name: string, value: Value): boolean {
 }
 
 /** Stored values are immutable, so a merger validates each only once. */
-const cache = new WeakMap<object, { name: string; found: PolicyDefinition | string }>();
+const cache = new WeakMap<object, { name: string; result: PolicyDefinition | string }>();
 
 /**
  * Parses the technique, directive or rule in a pillar. Returns an error message if it is malformed, or undefined for an
@@ -94,9 +94,9 @@ export function parsePolicyDefinition(name: string, value: Value): PolicyDefinit
   if (!isMapping(value))
     return `a ${kind} must be a mapping with the field "${REQUIRED_FIELD_BY_KIND[kind]}"`;
   const cached = cache.get(value);
-  if (cached?.name === name) return cached.found;
+  if (cached?.name === name) return cached.result;
   const result = decodeDefinition(kind, name.slice(kind.length + 1), value);
-  cache.set(value, { name, found: result });
+  cache.set(value, { name, result });
   return result;
 }
 

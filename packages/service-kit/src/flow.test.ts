@@ -14,29 +14,29 @@ test('a run of failures ends without any traffic, and the next one starts from n
   const { clock, flow, readFlows } = createFlowsWithClock();
   for (const error of ['first', 'second', 'last']) {
     clock.ms += 15_000;
-    flow('merges', 'salt').failed(error);
+    flow('merges', 'salt').recordFailure(error);
   }
   const failures = { count: 3, span_ms: 30_000, error: 'last' };
   assert.deepEqual(readFlows(), [{ name: 'merges', about: 'salt', failures }]);
   clock.ms += 20_000;
   assert.deepEqual(readFlows(), []);
-  flow('merges', 'salt').failed('again');
+  flow('merges', 'salt').recordFailure('again');
   assert.deepEqual(readFlows()[0]?.failures, { count: 1, span_ms: 0, error: 'again' });
 });
 
 test('the failures of retried work last through its pauses, and end when it succeeds', () => {
   const { clock, flow, readFlows } = createFlowsWithClock();
-  flow('audit_backend', 'webhook').failed('HTTP 503', 300_000);
+  flow('audit_backend', 'webhook').recordFailure('HTTP 503', 300_000);
   clock.ms += 300_000;
   assert.equal(readFlows()[0]?.failures?.count, 1);
-  flow('audit_backend', 'webhook').recovered();
+  flow('audit_backend', 'webhook').recordRecovery();
   assert.deepEqual(readFlows(), []);
 });
 
 test('a queue is dated by its oldest item, even while it shrinks', () => {
   const { clock, flow, readFlows } = createFlowsWithClock();
   const waits = [1, 5, 5, 4, 3, 6, 3, 0, 2].map((count) => {
-    flow('audit').waiting(count);
+    flow('audit').setQueueLength(count);
     clock.ms += 1000;
     return readFlows()[0]?.waiting_ms;
   });
@@ -45,10 +45,10 @@ test('a queue is dated by its oldest item, even while it shrinks', () => {
 
 test('drops add up until an hour passes without one', () => {
   const { clock, flow, readFlows } = createFlowsWithClock();
-  flow('publish', 'shop').dropped(0, 'nothing');
+  flow('publish', 'shop').recordDrops(0, 'nothing');
   assert.deepEqual(readFlows(), []);
   for (const count of [2, 3]) {
-    flow('publish', 'shop').dropped(count, 'too many');
+    flow('publish', 'shop').recordDrops(count, 'too many');
     clock.ms += 3_599_000;
   }
   assert.deepEqual(readFlows()[0]?.drops, { count: 5, cause: 'too many' });
@@ -65,7 +65,7 @@ test("an error shows neither a library's message nor anything in a URL but its o
     new ColonnadeError('unavailable', 'https://me:hunter2@siem.example:8443/hunter2?key=hunter2 is down'),
     'mongodb+srv://me:hun/ter@2@db.example/estate is down',
   ].map((error) => {
-    flow('http').failed(error);
+    flow('http').recordFailure(error);
     return readFlows()[0]?.failures?.error;
   });
   assert.deepEqual(messages, [
@@ -78,7 +78,7 @@ test("an error shows neither a library's message nor anything in a URL but its o
 
 test('any number of subjects fits into one message, and no drop goes uncounted', () => {
   const { flow, readFlows } = createFlowsWithClock();
-  for (let i = 0; i < 5000; i++) flow('publish', `service-${i}`).dropped(1, 'x'.repeat(5000));
+  for (let i = 0; i < 5000; i++) flow('publish', `service-${i}`).recordDrops(1, 'x'.repeat(5000));
   const payloads = readFlows().map((state) => Buffer.from(encodeOrdered(zFlowState, state)));
   assert.ok(Buffer.concat(payloads).length < 256 * 1024);
   assert.equal(
@@ -89,9 +89,9 @@ test('any number of subjects fits into one message, and no drop goes uncounted',
 
 test('flows feed the metrics', async () => {
   const metrics = createMetrics('test');
-  metrics.flow('publish', 'shop').dropped(78, 'too many');
-  metrics.flow('http').failed('down');
-  metrics.flow('audit').waiting(4);
+  metrics.flow('publish', 'shop').recordDrops(78, 'too many');
+  metrics.flow('http').recordFailure('down');
+  metrics.flow('audit').setQueueLength(4);
   const text = await metrics.render();
   assert.match(text, /^colonnade_flow_dropped_total\{flow="publish",about="shop",service="test"\} 78$/mu);
   assert.match(text, /^colonnade_flow_failures_total\{flow="http",about="",service="test"\} 1$/mu);

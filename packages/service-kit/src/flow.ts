@@ -14,13 +14,13 @@ export type Flow = {
    * @param retryInMs for work that is retried, the longest time until the next attempt
    * @param tookMs how long this attempt took to fail, because the next one may take as long
    */
-  failed(error: unknown, retryInMs?: number, tookMs?: number): void;
+  recordFailure(error: unknown, retryInMs?: number, tookMs?: number): void;
   /** Ends the run of failures. This is only for retried work, since one good request says nothing about the others. */
-  recovered(): void;
+  recordRecovery(): void;
   /** Reports the length of the queue whenever it changes. Items are taken to leave in the order in which they came. */
-  waiting(count: number): void;
+  setQueueLength(count: number): void;
   /** @param cause an error, or a sentence that is safe to show */
-  dropped(count: number, cause: unknown): void;
+  recordDrops(count: number, cause: unknown): void;
 };
 
 export type Flows = {
@@ -68,7 +68,7 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
       run !== undefined && nowMs() < run.untilMs ? run : undefined;
     let length = 0;
     return {
-      failed(error, retryInMs = 0, tookMs = 0) {
+      recordFailure(error, retryInMs = 0, tookMs = 0) {
         failures.inc(labels);
         const lastMs = nowMs();
         const { count = 0, firstMs = lastMs } = getIfActive(tracked.failures) ?? {};
@@ -76,16 +76,16 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
         const untilMs = lastMs + retryInMs + quietMs;
         tracked.failures = { count: count + 1, firstMs, lastMs, untilMs, error };
       },
-      recovered() {
+      recordRecovery() {
         tracked.failures = undefined;
       },
-      waiting(count) {
+      setQueueLength(count) {
         lengths.set(labels, count);
         if (count > length) addItems(tracked.queue, count - length, nowMs());
         else removeItems(tracked.queue, length - count);
         length = count;
       },
-      dropped(count, cause) {
+      recordDrops(count, cause) {
         if (count === 0) return;
         drops.inc(labels, count);
         const previousCount = getIfActive(tracked.drops)?.count ?? 0;

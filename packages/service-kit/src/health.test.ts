@@ -17,7 +17,7 @@ test('readiness reflects its checks and names the failing one, while liveness ig
     metrics: createMetrics('test'),
     logger: pino({ level: 'silent' }),
     extraRoutes: [
-      { path: '/more', answer: () => ({ status: 200, contentType: 'text/plain', body: 'more' }) },
+      { path: '/more', respond: () => ({ status: 200, contentType: 'text/plain', body: 'more' }) },
     ],
   });
   const get = async (path: string, method = 'GET') => {

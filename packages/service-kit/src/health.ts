@@ -32,7 +32,7 @@ export function createHealth(): Health {
   const checks = new Map<string, () => Promise<void>>();
   const optional = new Set<string>();
   let draining = false;
-  let fitness: FitnessVerdict = { fault: undefined, standsDown: false };
+  let fitness: FitnessVerdict = { problem: undefined, standsDown: false };
   return {
     addCheck(name, check, options) {
       checks.set(
@@ -47,14 +47,14 @@ export function createHealth(): Health {
     setFitness(verdict) {
       fitness = verdict;
     },
-    isUnfit: () => fitness.fault !== undefined,
+    isUnfit: () => fitness.problem !== undefined,
     async ready() {
       const results = await Promise.all([...checks].map(([name, check]) => runCheck(name, check)));
       if (fitness.standsDown)
         results.push({
           name: 'fitness',
           ok: false,
-          reason: `left its work to other processes: ${fitness.fault}`,
+          reason: `left its work to other processes: ${fitness.problem}`,
         });
       if (draining) results.push({ name: 'draining', ok: false, reason: 'the service is shutting down' });
       return { ok: results.every((result) => result.ok || optional.has(result.name)), checks: results };
@@ -79,7 +79,7 @@ export type OpsResponse = {
   headers?: Record<string, string>;
 };
 /** An extra GET route on the ops server, such as the JWKS. */
-export type OpsRoute = { path: string; answer: () => Promise<OpsResponse> | OpsResponse };
+export type OpsRoute = { path: string; respond: () => Promise<OpsResponse> | OpsResponse };
 export type OpsServer = AsyncDisposable & { url: string };
 
 /** The three routes of every service: liveness, readiness and metrics. */
@@ -91,17 +91,17 @@ export function createOpsRoutes(health: Health, metrics: Metrics): readonly OpsR
   });
   return [
     // Proxies read `unfit` here, because it costs nothing and, unlike `/readyz`, ignores brief faults.
-    { path: '/healthz', answer: () => json(200, { ok: true, ...(health.isUnfit() && { unfit: true }) }) },
+    { path: '/healthz', respond: () => json(200, { ok: true, ...(health.isUnfit() && { unfit: true }) }) },
     {
       path: '/readyz',
-      answer: async () => {
+      respond: async () => {
         const readiness = await health.ready();
         return json(readiness.ok ? 200 : 503, readiness);
       },
     },
     {
       path: '/metrics',
-      answer: async () => ({ status: 200, contentType: metrics.contentType, body: await metrics.render() }),
+      respond: async () => ({ status: 200, contentType: metrics.contentType, body: await metrics.render() }),
     },
   ];
 }
@@ -160,7 +160,7 @@ async function handle(
       headers: { allow: 'GET, HEAD' },
     });
   }
-  send(res, await route.answer());
+  send(res, await route.respond());
 }
 
 function send(res: ServerResponse, response: OpsResponse): void {

@@ -37,7 +37,7 @@ export async function retryStart<T>(
     error instanceof ColonnadeError &&
     (error.retryable || (isWaitingForSetup && error.reason === 'not_set_up'));
   try {
-    return await retry({ limitMs: timeoutMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
+    return await retry({ timeoutMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
   } catch (error) {
     if (signal.aborted && (error as Error).name === 'AbortError') return undefined;
     throw error;

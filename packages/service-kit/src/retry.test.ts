@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { poll, retry } from './retry.ts';
 
-const LONG_TIMEOUT = { limitMs: 3_600_000, pause: 1 };
+const LONG_TIMEOUT = { timeoutMs: 3_600_000, pause: 1 };
 const fail = (): Promise<never> => Promise.reject(new Error('away'));
 
 test('a jump of the date neither ends a wait nor prolongs it', async (t) => {
@@ -13,7 +13,7 @@ test('a jump of the date neither ends a wait nor prolongs it', async (t) => {
   };
   const succeedOnThirdTry = async (_: number, failures: number) => (failures < 2 ? fail() : 'done');
   assert.equal(await retry({ ...LONG_TIMEOUT, onFailure: jumpBy(400) }, succeedOnThirdTry), 'done');
-  await assert.rejects(retry({ limitMs: 20, pause: 1, onFailure: jumpBy(-400) }, fail), /away/u);
+  await assert.rejects(retry({ timeoutMs: 20, pause: 1, onFailure: jumpBy(-400) }, fail), /away/u);
 });
 
 test('a retry ends at a lasting error, or when it is aborted', async () => {
@@ -23,7 +23,7 @@ test('a retry ends at a lasting error, or when it is aborted', async () => {
 
 test('a poll looks at least once, and says whether it succeeded', async () => {
   let attempts = 0;
-  assert.equal(await poll({ limitMs: 0, pause: 1 }, () => ++attempts === 3), false);
+  assert.equal(await poll({ timeoutMs: 0, pause: 1 }, () => ++attempts === 3), false);
   assert.equal(attempts, 1);
   assert.equal(await poll(LONG_TIMEOUT, () => ++attempts === 3), true);
 });

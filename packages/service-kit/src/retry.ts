@@ -3,7 +3,7 @@ import { type Backoff, computeBackoffMs } from './backoff.ts';
 
 export type PollOptions = {
   /** Measured on the monotonic clock. There is always one attempt, but no pause that would end after this limit. */
-  limitMs: number;
+  timeoutMs: number;
   /** The pause between attempts, which is fixed if it is a number of milliseconds. */
   pause: number | Backoff;
   /** Ends a pause with an `AbortError`. */
@@ -26,7 +26,7 @@ export async function retry<T>(
   options: RetryOptions,
   work: (remainingMs: number, failures: number) => Promise<T>,
 ): Promise<T> {
-  const deadlineMs = performance.now() + options.limitMs;
+  const deadlineMs = performance.now() + options.timeoutMs;
   for (let failures = 0; ; failures += 1) {
     try {
       return await work(Math.max(1, Math.floor(deadlineMs - performance.now())), failures);
@@ -43,7 +43,7 @@ export async function retry<T>(
  * @returns false if the time is up
  */
 export async function poll(options: PollOptions, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
-  const deadlineMs = performance.now() + options.limitMs;
+  const deadlineMs = performance.now() + options.timeoutMs;
   for (let attempts = 1; !(await isDone()); attempts += 1)
     if (!(await pauseBeforeDeadline(deadlineMs, attempts, options))) return false;
   return true;

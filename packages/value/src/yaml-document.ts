@@ -46,7 +46,7 @@ export function parseYamlDocument(text: string, hasTags = false): Document.Parse
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
     const mistake = findYamlMistake(text, problem.pos[0]);
     if (mistake !== undefined)
-      throw createValueErrorAt(code, `not valid YAML: ${mistake.what}`, text, mistake.offset);
+      throw createValueErrorAt(code, `not valid YAML: ${mistake.message}`, text, mistake.offset);
     // The library's own message may quote the text, which may be a secret.
     throw createValueErrorAt(
       code,

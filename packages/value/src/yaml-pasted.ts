@@ -1,7 +1,7 @@
 import { CST, type Document, Lexer, Scalar, visit } from 'yaml';
 import { escapeCharacter } from './invisible.ts';
 
-type YamlMistake = { offset: number; what: string };
+type YamlMistake = { offset: number; message: string };
 
 export const LONE_CR_MESSAGE = 'a line that ends with CR alone; save the file with LF or CRLF line endings';
 
@@ -19,7 +19,7 @@ const MISTAKE_PATTERNS: readonly (readonly [RegExp, string])[] = [
 export function findYamlMistake(text: string, errorOffset = text.length): YamlMistake | undefined {
   for (const [pattern, message] of MISTAKE_PATTERNS) {
     const match = pattern.exec(text);
-    if (match !== null) return { offset: match.index + match[0].length - 1, what: message };
+    if (match !== null) return { offset: match.index + match[0].length - 1, message };
   }
   return findOpenQuote(text, errorOffset);
 }
@@ -34,7 +34,7 @@ function findOpenQuote(text: string, errorOffset: number): YamlMistake | undefin
     // A plain or block scalar may start with a quote too, but a signal precedes it.
     const quote = previous === CST.SCALAR ? undefined : /^["']/u.exec(token)?.[0];
     if (quote !== undefined && !token.slice(1).endsWith(quote))
-      return { offset, what: `a quote that is not closed; add the closing ${quote}` };
+      return { offset, message: `a quote that is not closed; add the closing ${quote}` };
     if (!SIGNALS.includes(token)) offset += token.length;
     previous = token;
   }
@@ -62,6 +62,6 @@ export function findFalseIndent(text: string, document: Document.Parsed): YamlMi
   const character = escapeCharacter(text.charAt(offset));
   return {
     offset,
-    what: `the indentation has a no-break or other special space (${character}); use regular spaces`,
+    message: `the indentation has a no-break or other special space (${character}); use regular spaces`,
   };
 }

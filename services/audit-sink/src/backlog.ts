@@ -43,7 +43,7 @@ export function createBacklogMonitor(
   let fillRatio = 0;
   let lastSkipSeq = 0;
   const report = (name: string, waiting: number, ratio: number) => {
-    telemetry.lag(name, waiting, ratio);
+    telemetry.setLag(name, waiting, ratio);
     if (ratio >= ALERT_RATIO && !alertedBackends.has(name)) {
       alertedBackends.add(name);
       telemetry.backlogAlert(name, waiting, ratio);
@@ -51,11 +51,11 @@ export function createBacklogMonitor(
     if (ratio < ALERT_CLEAR_RATIO) alertedBackends.delete(name);
   };
   const measure = async () => {
-    const file = await bus.consumerState(backends.file.consumer);
+    const file = await bus.readConsumerState(backends.file.consumer);
     fillRatio = getFillRatio(file);
     report('file', file.waiting, fillRatio);
     if (backends.webhook === undefined) return;
-    const webhook = await bus.consumerState(backends.webhook.consumer);
+    const webhook = await bus.readConsumerState(backends.webhook.consumer);
     const ratio = computeBacklogRatio(webhook, file.waiting, limits);
     report('webhook', webhook.waiting, ratio);
     backends.webhook.observe(webhook);

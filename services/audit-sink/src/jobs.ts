@@ -48,7 +48,7 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     // Woken by each alert.
     publishAlerts: {
       run: alerts.publish,
-      logFailure: telemetry.alertUnpublished,
+      logFailure: telemetry.alertPublishFailed,
       logsOnce: true,
       stopsLast: true,
     },

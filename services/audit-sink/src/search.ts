@@ -50,9 +50,9 @@ export function createStretchCache(): StretchCache {
 export function createSearchRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
   stretchCache: StretchCache,
-  bus: Pick<Bus, 'consumerState'>,
+  bus: Pick<Bus, 'readConsumerState'>,
 ): Route {
-  const readState = () => bus.consumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
+  const readState = () => bus.readConsumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
   return createRoute(
     logCopy ? auditSearchCopy : auditSearch,
     async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
@@ -124,7 +124,7 @@ export async function searchLog(
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
   const skip =
     stretchCache && canSkipRoutineEvents(kind, query.resource)
-      ? { isRoutine: isRoutineEvent, known: stretchCache }
+      ? { isRoutine: isRoutineEvent, cache: stretchCache }
       : undefined;
   const cursor = parseAuditCursor(after);
   const start = { after: cursor.place, position: parseAuditPosition(cursor.position) };

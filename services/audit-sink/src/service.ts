@@ -98,7 +98,12 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     if (policyFile === undefined) return undefined;
     return createPolicyFilter(
       resources.use(
-        openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch, flows: metrics }),
+        openPolicySource({
+          file: policyFile,
+          strict: config.auditStrictPolicy,
+          telemetry: watch,
+          flows: metrics,
+        }),
       ),
     );
   };
@@ -116,7 +121,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     openPolicyFilter(config.webhookPolicyFile),
   );
   const backends = webhook === undefined ? [file] : [file, webhook];
-  telemetry.beginsAtZero(backends.map(({ name }) => name));
+  telemetry.initCounters(backends.map(({ name }) => name));
   // A backend that fails to close loses nothing, because its records were synced before they were acknowledged.
   resources.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
   const limits = { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 };
@@ -181,7 +186,7 @@ function createLogBackend(
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
       isCopy: config.logCopy,
-      known: stretchCache,
+      stretchCache,
     },
     deps,
   );
@@ -194,8 +199,8 @@ function createWebhookIfConfigured(
   filter: EventFilter | undefined,
 ): WebhookBackend | undefined {
   if (config.webhookConfigFile === undefined) return undefined;
-  const poster = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigBad);
-  if (poster.isInClear) telemetry.credentialsInClear();
+  const poster = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigInvalid);
+  if (poster.hasCleartextCredentials) telemetry.credentialsUnencrypted();
   return createWebhookBackend(
     {
       poster,

@@ -8,7 +8,7 @@ test('the series that alerts use start at 0', async () => {
   const logger = createLogger({ service: 'test', level: 'silent' });
   const metrics = createMetrics('audit-sink');
   createAuditTelemetry(logger, metrics);
-  createTelemetry(logger, metrics).beginsAtZero(['file', 'webhook']);
+  createTelemetry(logger, metrics).initCounters(['file', 'webhook']);
   const lines = (await metrics.render())
     .split('\n')
     .map((line) => line.replace(/,?service="audit-sink"/u, ''));
@@ -34,6 +34,6 @@ test('the series that alerts use start at 0', async () => {
 
 test('an unconfigured backend has no series', async () => {
   const metrics = createMetrics('audit-sink');
-  createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).beginsAtZero(['file']);
+  createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).initCounters(['file']);
   assert.doesNotMatch(await metrics.render(), /backend="webhook"/u);
 });

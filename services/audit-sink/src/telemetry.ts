@@ -66,11 +66,11 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   const retrying = new Set<string>();
   const markRecovered = (backend: string) => {
     retrying.delete(backend);
-    getFlow(backend).recovered();
+    getFlow(backend).recordRecovery();
   };
   return {
     /** Initializes the counters that alerts depend on, because a series that begins at 1 shows no increase. */
-    beginsAtZero(backends: readonly string[]) {
+    initCounters(backends: readonly string[]) {
       for (const backend of AUDIT_BACKENDS.filter((name) => backends.includes(name))) {
         for (const outcome of OUTCOMES) eventsTotal.inc({ backend, outcome }, 0);
         for (const code of CODES) errors.inc({ backend, code }, 0);
@@ -81,28 +81,28 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
         failing.set({ backend }, 0);
       }
     },
-    batchTaken(backend: string, count: number, delayMs: number) {
+    batchProcessed(backend: string, count: number, delayMs: number) {
       sizes.observe({ backend }, count);
       delays.observe({ backend }, Math.max(0, delayMs) / 1000);
     },
     countWebhookRecords: () => sumCounter(eventsTotal, { backend: 'webhook', outcome: 'taken' }),
-    counted(backend: string, outcome: Outcome, count: number) {
+    countEvents(backend: string, outcome: Outcome, count: number) {
       if (count > 0) eventsTotal.inc({ backend, outcome }, count);
     },
     countBatchFailure: (backend: string, { code }: ColonnadeError) => errors.inc({ backend, code }),
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
-      if (retrying.has(backend)) getFlow(backend).failed(error, RETRY_MS);
+      if (retrying.has(backend)) getFlow(backend).recordFailure(error, RETRY_MS);
       logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and will be retried');
     },
     backendFailing(backend: string, error: unknown) {
       failing.set({ backend }, 1);
       errors.inc({ backend, code: 'unavailable' });
       retrying.add(backend);
-      getFlow(backend).failed(error, RETRY_MS);
+      getFlow(backend).recordFailure(error, RETRY_MS);
       logger.error({ backend, err: error }, 'the backend is not accepting events');
     },
-    retryFailed: (backend: string, error: unknown) => getFlow(backend).failed(error, RETRY_MS),
-    backendWorks(backend: string) {
+    retryFailed: (backend: string, error: unknown) => getFlow(backend).recordFailure(error, RETRY_MS),
+    backendRecovered(backend: string) {
       markRecovered(backend);
       failing.set({ backend }, 0);
       logger.info({ backend }, 'the backend is accepting events again');
@@ -111,13 +111,13 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
       dropped.inc({ backend: gap.backend, reason: gap.reason }, gap.count);
       const cause = `a gap record takes their place (${gap.reason}), which "colonnade audit find --verb gap" shows`;
-      getFlow(gap.backend).dropped(gap.count, cause);
+      getFlow(gap.backend).recordDrops(gap.count, cause);
       logger.error({ ...gap }, 'gap record written');
     },
     gapRefused(gap: Pick<AuditGap, 'backend' | 'from' | 'to'>) {
       failing.set({ backend: gap.backend }, 1);
       const reason = `records ${gap.from} to ${gap.to} are gone; set AUDIT_LOG_ACCEPT_GAP_TO to continue`;
-      getFlow(gap.backend).failed(reason, Number.POSITIVE_INFINITY);
+      getFlow(gap.backend).recordFailure(reason, Number.POSITIVE_INFINITY);
       logger.error(
         { ...gap },
         'records missing from this file are no longer in the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
@@ -125,7 +125,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
       eventsTotal.inc({ backend, outcome: 'dead' });
-      getFlow(backend).dropped(1, `it became a dead letter (${reason}), which "colonnade audit dead" lists`);
+      getFlow(backend).recordDrops(
+        1,
+        `it became a dead letter (${reason}), which "colonnade audit dead" lists`,
+      );
       logger.error({ backend, seq, reason, detail }, 'dead letter stored');
     },
     becameWriter(file: string, found: string, seq: number) {
@@ -141,34 +144,34 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     lockLost: (file: string) =>
       logger.error({ file }, 'the lock file was removed; audit-sink cannot write without it'),
-    rotated(file: string) {
+    fileRotated(file: string) {
       rotations.inc();
       logger.info({ file }, 'file rotated');
     },
-    replaced: (how: string) => logger.warn({ how }, 'another program changed the file'),
-    removed: (files: readonly string[]) => {
+    fileReplaced: (how: string) => logger.warn({ how }, 'another program changed the file'),
+    filesRemoved: (files: readonly string[]) => {
       if (files.length > 0) logger.info({ files }, 'rotated files removed');
     },
     pruneFailed: (error: unknown) =>
       logger.warn({ err: error }, 'rotated files could not be compressed or removed'),
     anchorFailed: (error: unknown) =>
       logger.warn({ err: error }, 'the anchor of the hash chain could not be stored in NATS'),
-    lag(backend: string, count: number, ratio: number) {
+    setLag(backend: string, count: number, ratio: number) {
       lag.set({ backend }, count);
       backlog.set({ backend }, ratio);
     },
     backlogAlert(backend: string, waiting: number, ratio: number) {
       logger.error({ backend, waiting, ratio }, 'the backlog is near its limit');
     },
-    alertUnpublished: (error: unknown) =>
+    alertPublishFailed: (error: unknown) =>
       logger.warn({ err: error }, 'an alert cannot be published; trying again'),
-    kubeconfigBad: (error: unknown) =>
+    kubeconfigInvalid: (error: unknown) =>
       logger.error({ err: error }, "the webhook's kubeconfig cannot be used"),
-    credentialsInClear: () =>
+    credentialsUnencrypted: () =>
       logger.warn({}, "the webhook's credentials are sent without TLS: use https:// in its kubeconfig"),
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
-    webhookAnswered: (answer: string) => requests.inc({ answer }),
-    ingestAnswered: (code: number) => ingested.inc({ code: String(code) }),
+    webhookResponded: (answer: string) => requests.inc({ answer }),
+    ingestResponded: (code: number) => ingested.inc({ code: String(code) }),
     ingestTlsRefused: (error: unknown) =>
       logger.error(
         { err: error },
@@ -179,7 +182,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.warn({ cluster }, 'the sender aborted its request');
     },
     ingestFailed(error: unknown, status: number) {
-      if (status >= 500) metrics.flow('http').failed(error);
+      if (status >= 500) metrics.flow('http').recordFailure(error);
       logger.warn({ err: error }, 'an EventList was refused');
     },
   };

@@ -41,7 +41,7 @@ describe('alerts on the bus', () => {
     waitFor(alert, async () => (await readAlerts()).includes(alert), WAIT_OPTIONS);
 
   test('one alert each for a dead webhook and its backlog, across records and replicas, even if EVENTS was missing', async () => {
-    const observer = await sink.bus.witness();
+    const observer = await sink.bus.connectObserver();
     await observer.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
     const overrides = { ...WEBHOOK_ENV, AUDIT_WEBHOOK_CONFIG_FILE: kubeconfig };
     await using _first = await sink.start(overrides);
@@ -59,7 +59,7 @@ describe('alerts on the bus', () => {
       WAIT_OPTIONS,
     );
     const MIB = 1024 * 1024;
-    const provisioner = await sink.bus.as('provisioner');
+    const provisioner = await sink.bus.connectAs('provisioner');
     await provisioner.provisionStreams({
       maxEventsBytes: 16 * MIB,
       maxAuditBytes: 16 * MIB,

@@ -14,21 +14,21 @@ describe('while records flow', () => {
   test(`kill -9 of the sink, ${KILLS} times`, async () => {
     await using flow = startEventFlow(sink, 'kill');
     for (let i = 0; i < KILLS; i += 1) {
-      await flow.more(100);
+      await flow.waitForMore(100);
       await sink.service.kill('SIGKILL');
       await sink.service.restart();
     }
-    await sink.expectAll(await flow.stop());
+    await sink.assertAllDelivered(await flow.stop());
   });
 
   test('nats-server is killed and restarted', async () => {
     await using flow = startEventFlow(sink, 'nats');
     for (let i = 0; i < 3; i += 1) {
-      await flow.more(100);
+      await flow.waitForMore(100);
       await sink.bus.nats.kill('SIGKILL');
       await sink.bus.nats.restart();
     }
-    await flow.more(100);
-    await sink.expectAll(await flow.stop());
+    await flow.waitForMore(100);
+    await sink.assertAllDelivered(await flow.stop());
   });
 });

@@ -332,7 +332,7 @@ describe('the file', () => {
     const { start, has } = await prepareLog();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'trim', 30));
-    const observer = await sink.bus.witness();
+    const observer = await sink.bus.connectObserver();
     await waitFor('an empty stream', async () => {
       const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       return info.json<{ state: { messages: number } }>().state.messages === 0;

@@ -64,7 +64,7 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
         if (caches) await cacheTimes(log);
       }
       await edit(log.file, damage);
-      for (const { log: file } of compresses ? await log.names.list() : []) {
+      for (const { log: file } of compresses ? await log.names.listRotated() : []) {
         if (file === undefined) continue;
         await writeFile(`${file}.gz`, gzipSync(await readFile(file)));
         await rm(file);
@@ -102,7 +102,7 @@ async function openRotated(first: EventKind = 'read') {
   await log.write([first, ...reads(99)]);
   await log.rotate();
   await log.write(reads(100));
-  const rotated = (await log.names.list())[0]?.log ?? '';
+  const rotated = (await log.names.listRotated())[0]?.log ?? '';
   // A whole second, so that a test can restore it exactly.
   await utimes(rotated, 1, 1);
   await chmod(log.names.journal, 0o640);

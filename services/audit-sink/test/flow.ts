@@ -37,7 +37,7 @@ export function startEventFlow(sink: PreparedSink, prefix: string, concurrency =
     acknowledged,
     stop,
     /** Resolves once `count` more records are acknowledged. */
-    async more(count: number) {
+    async waitForMore(count: number) {
       const before = acknowledged.length;
       await waitFor('some more', () => acknowledged.length > before + count, { limitMs: 30_000 });
     },
@@ -55,7 +55,7 @@ export type FlowSink = PreparedSink & {
    * and that the chain is intact.
    * @param restoreLogs restores log files that the test moved or deleted. It may be called repeatedly
    */
-  expectAll(expectedIds: readonly string[], restoreLogs?: () => Promise<void>): Promise<void>;
+  assertAllDelivered(expectedIds: readonly string[], restoreLogs?: () => Promise<void>): Promise<void>;
 };
 
 /**
@@ -93,7 +93,7 @@ export async function startFlowSink(overrides: Record<string, string> = {}): Pro
     logPath,
     service,
     webhook,
-    async expectAll(expectedIds, restoreLogs = async () => {}) {
+    async assertAllDelivered(expectedIds, restoreLogs = async () => {}) {
       const hasAll = (ids: readonly string[]) => {
         const presentIds = new Set(ids);
         return expectedIds.every((id) => presentIds.has(id));

@@ -267,7 +267,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
     assert.equal((await cli.pipe(['audit', 'verify', '--offline'])).code, 0);
   });
 
-  testSteps(() => cli, AUDIT_KUBE_STEPS, { kept: () => ({ apiServerLog: kube.auditLog }) });
+  testSteps(() => cli, AUDIT_KUBE_STEPS, { captured: () => ({ apiServerLog: kube.auditLog }) });
 
   test('policy explain gives each event the level that the API server gave it', async () => {
     const args = [await save('policy.yaml', POLICY), '--event', kube.auditLog, '--json'];

@@ -34,7 +34,7 @@ describe('while records flow', () => {
    */
   const restoreLogs = async () => {
     const names = getLogFileNames(sink.logPath);
-    for (const { stamp, log, gz, journal } of await names.list()) {
+    for (const { stamp, log, gz, journal } of await names.listRotated()) {
       if (journal === undefined || log !== undefined || gz !== undefined) continue;
       const [header = '', ...records] = (await readFile(journal, 'utf8')).trimEnd().split('\n');
       const { inode } = parseHeader(header);
@@ -45,23 +45,23 @@ describe('while records flow', () => {
       // Write to a temporary file first, or the sink could compress the log while it is half written.
       const draft = path.join(sink.dir, 'put-back');
       await writeFile(draft, bytes.subarray(0, end));
-      await rename(draft, names.rotatedAt(stamp));
+      await rename(draft, names.getRotatedPath(stamp));
     }
   };
 
   test('SIGHUP is sent repeatedly', async () => {
     await using flow = startEventFlow(sink, 'hangup');
     for (let i = 0; i < 40; i += 1) {
-      await flow.more(10);
+      await flow.waitForMore(10);
       await sink.service.kill('SIGHUP');
     }
-    await sink.expectAll(await flow.stop());
+    await sink.assertAllDelivered(await flow.stop());
   });
 
   test('the log is moved away, with and without SIGHUP', async () => {
     await using flow = startEventFlow(sink, 'moved');
     for (let i = 0; i < 20; i += 1) {
-      await flow.more(20);
+      await flow.waitForMore(20);
       const movedPath = path.join(sink.dir, `moved-${i}`);
       // The sink may lag behind the flow, so the new log may not exist yet.
       await waitFor('a log to move', () => rename(sink.logPath, movedPath).then(() => true));
@@ -70,8 +70,8 @@ describe('while records flow', () => {
       if (i % 2 === 0) await sink.service.kill('SIGHUP');
     }
     assert.equal(removedLogs.size, 20);
-    await flow.more(20);
-    await sink.expectAll(await flow.stop(), restoreLogs);
+    await flow.waitForMore(20);
+    await sink.assertAllDelivered(await flow.stop(), restoreLogs);
   });
 
   /**
@@ -96,12 +96,12 @@ describe('while records flow', () => {
     await using flow = startEventFlow(sink, 'deleted');
     const before = removedLogs.size;
     for (let i = 0; i < 20; i += 1) {
-      await flow.more(20);
+      await flow.waitForMore(20);
       await waitFor('a log to delete', deleteLog);
     }
     assert.equal(removedLogs.size, before + 20);
-    await flow.more(20);
-    await sink.expectAll(await flow.stop(), restoreLogs);
+    await flow.waitForMore(20);
+    await sink.assertAllDelivered(await flow.stop(), restoreLogs);
   });
 
   const misbehaviors: Record<string, WebhookBehavior> = {
@@ -119,20 +119,20 @@ describe('while records flow', () => {
   test('the webhook is down, slow, and answers 500, 429, 400 and half a response', async () => {
     await using flow = startEventFlow(sink, 'webhook');
     for (const behavior of Object.values(misbehaviors)) {
-      const lists = sink.webhook.lists.length;
-      sink.webhook.behave(behavior);
-      await waitFor('it to be asked', () => sink.webhook.lists.length >= lists + 2, { limitMs: 30_000 });
-      sink.webhook.behave(undefined);
-      await flow.more(20);
+      const lists = sink.webhook.batches.length;
+      sink.webhook.setBehavior(behavior);
+      await waitFor('it to be asked', () => sink.webhook.batches.length >= lists + 2, { limitMs: 30_000 });
+      sink.webhook.setBehavior(undefined);
+      await flow.waitForMore(20);
     }
     await sink.webhook.stop();
-    await flow.more(50);
+    await flow.waitForMore(50);
     // While records flow, the log rotates faster than it can be read.
     const expectedIds = await flow.stop();
     const last = expectedIds.at(-1) as string;
     await waitFor('the file to catch up', async () => (await readIds(sink.logPath)).includes(last));
     await sink.webhook.start();
-    await sink.expectAll(expectedIds, restoreLogs);
+    await sink.assertAllDelivered(expectedIds, restoreLogs);
   });
 });
 
@@ -152,12 +152,12 @@ test('while records flow, the disk is full for a while', { skip: skipWithoutMoun
     await waitFor('a full disk', isFull, { limitMs: 60_000 });
     assert.equal(await fetchReadyStatus(), 503);
     // Publishing continues in the meantime.
-    await flow.more(50);
+    await flow.waitForMore(50);
     await rm(filler);
     await waitFor('ready', async () => (await fetchReadyStatus()) === 200, { limitMs: 30_000 });
     if (i === 0) await fillDisk(filler, disk.path);
   }
-  await sink.expectAll(await flow.stop());
+  await sink.assertAllDelivered(await flow.stop());
 });
 
 /** Fills the disk almost completely. The log may use up the remaining space in the meantime. */
@@ -168,7 +168,7 @@ async function fillDisk(filler: string, dir: string): Promise<void> {
 
 test('while records flow, the log is rotated every few milliseconds', async () => {
   await using sink = await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 });
-  const bus = await sink.bus.as('audit-sink');
+  const bus = await sink.bus.connectAs('audit-sink');
   const telemetry = createTelemetry(
     createLogger({ service: 'audit-sink', level: 'silent' }),
     createMetrics('t'),

@@ -92,10 +92,10 @@ describe('stream sequence numbers', () => {
 
   test('a recreated stream is distinguished from the old one, even though its numbers restart', async () => {
     const recreateStream = async () => {
-      const observer = await sink.bus.witness();
+      const observer = await sink.bus.connectObserver();
       await observer.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
       await observer.close();
-      await (await sink.bus.as('provisioner')).provisionStreams(SIZES);
+      await (await sink.bus.connectAs('provisioner')).provisionStreams(SIZES);
     };
     await recreateStream();
     const stopped = await publishMany(sink.publisher, 'again', 10);

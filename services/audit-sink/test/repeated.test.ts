@@ -31,7 +31,7 @@ describe('a record that is resent after a NATS restart', () => {
     await sink.bus.nats.restart();
   };
   const countStreamMessages = async () => {
-    const observer = await sink.bus.witness();
+    const observer = await sink.bus.connectObserver();
     const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
     await observer.close();
     return info.json<{ state: { messages: number } }>().state.messages;

@@ -60,7 +60,7 @@ const store = async (prefix: string, count: number) => {
 
 type Info = { num_pending: number; num_ack_pending: number; delivered: { consumer_seq: number } };
 async function fetchConsumerInfo({ stream, durable } = auditWebhookConsumer): Promise<Info> {
-  const observer = await sink.bus.witness();
+  const observer = await sink.bus.connectObserver();
   const info = await observer.request(`$JS.API.CONSUMER.INFO.${stream}.${durable}`);
   await observer.close();
   return info.json<Info>();

@@ -91,7 +91,7 @@ describe('a webhook that stays dead', () => {
     const { sink, webhook, start } = await prepare({});
     await webhook.start();
     let requestCount = 0;
-    webhook.behave(() => {
+    webhook.setBehavior(() => {
       requestCount += 1;
       return new Promise(() => {});
     });
@@ -124,7 +124,7 @@ describe('a webhook that stays dead', () => {
 });
 
 async function readStreamUsage(sink: PreparedSink): Promise<number> {
-  const observer = await sink.bus.witness();
+  const observer = await sink.bus.connectObserver();
   const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   await observer.close();
   const { state, config } = info.json<{ state: { bytes: number }; config: { max_bytes: number } }>();

@@ -57,7 +57,7 @@ function buildDelivery(seq: number, kinds: EventKind | EventKind[]): Delivery {
 
 export type SearchableLog = Awaited<ReturnType<typeof openSearchableLog>>;
 
-/** Opens a log with the real writer but no bus. `known` is the cache that the writer fills. */
+/** Opens a log with the real writer but no bus. `stretchCache` is the cache that the writer fills. */
 export async function openSearchableLog() {
   const dir = await tempDir('search');
   const file = path.join(dir.path, 'audit.log');
@@ -68,7 +68,7 @@ export async function openSearchableLog() {
     return createLogWriter(files, {
       path: file,
       names,
-      known: stretchCache,
+      stretchCache,
       maxBytes: Number.POSITIVE_INFINITY,
       sync: false,
       onRotated() {},
@@ -80,17 +80,17 @@ export async function openSearchableLog() {
   return {
     file,
     names,
-    known: stretchCache,
-    lastSeq: () => writer.point().seq,
+    stretchCache,
+    lastSeq: () => writer.getPoint().seq,
     /** Writes one batch. A nested array becomes a single message. */
     async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventFilter) {
-      const point = writer.point();
+      const point = writer.getPoint();
       const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind));
       await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);
     },
     async rotate() {
       await writer.reopen();
-      await writer.startOver(writer.point());
+      await writer.startOver(writer.getPoint());
     },
     /** Reopens the files, like a writer that takes over. */
     async reopen() {

@@ -66,13 +66,13 @@ async function countParsed(log: SearchableLog, cache: StretchCache, sinceMs?: nu
     parsed += 1;
     return isRoutineEvent(event);
   };
-  const skip = { known: cache, isRoutine: count };
+  const skip = { cache, isRoutine: count };
   await findNewestEvents(log.file, { pick: () => 1, limit: 50, budgetMs: GENEROUS_BUDGET_MS, sinceMs, skip });
   return parsed;
 }
 
 async function compress(log: SearchableLog): Promise<void> {
-  for (const { log: file } of await log.names.list()) {
+  for (const { log: file } of await log.names.listRotated()) {
     if (file === undefined) continue;
     await writeFile(`${file}.gz`, gzipSync(await readFile(file), { level: 1 }));
     await rm(file);
@@ -147,7 +147,7 @@ test('a search that skips finds what the plain scan finds, whatever happens to t
       await MISHAPS[mishap](log, share);
       const span = since === null ? {} : { since: seqToTimestamp(Math.floor(log.lastSeq() * since)) };
       await assertMatchesFullScan(log, { limit, with_revealed: true, ...filter, ...span }, [
-        log.known,
+        log.stretchCache,
         replicaCache,
       ]);
     }
@@ -160,7 +160,7 @@ test('a change is found where the log had only reads before it was rolled back',
   await log.write(reads(100));
   await MISHAPS.setBack(log, 0.5);
   await log.write(['change', ...reads(100)]);
-  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).items.length, 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).items.length, 1);
 });
 
 test('a search skips the reads that the writer has noted, and another replica reads them once', async () => {
@@ -169,12 +169,12 @@ test('a search skips the reads that the writer has noted, and another replica re
   for (let batch = 0; batch < 50; batch += 1) await log.write(reads(2));
   await log.rotate();
   await log.write([...reads(100), 'reveal', ...reads(100)]);
-  assert.equal(await countParsed(log, log.known), 3);
+  assert.equal(await countParsed(log, log.stretchCache), 3);
   const replicaCache = createStretchCache();
   assert.equal(await countParsed(log, replicaCache), 1804);
   assert.equal(await countParsed(log, replicaCache), 3);
-  await assertMatchesFullScan(log, NOTABLE, [log.known, replicaCache]);
-  assert.equal(await countParsed(log, log.known, Date.parse(seqToTimestamp(log.lastSeq()))), 1);
+  await assertMatchesFullScan(log, NOTABLE, [log.stretchCache, replicaCache]);
+  assert.equal(await countParsed(log, log.stretchCache, Date.parse(seqToTimestamp(log.lastSeq()))), 1);
 });
 
 test('a change is found in a list of events, after reads and filtered events', async () => {
@@ -183,23 +183,23 @@ test('a change is found in a list of events, after reads and filtered events', a
     [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
     ({ stage }) => (stage === 'RequestReceived' ? 'None' : 'Metadata'),
   );
-  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).items.length, 1);
-  assert.equal(await countParsed(log, log.known), 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).items.length, 1);
+  assert.equal(await countParsed(log, log.stretchCache), 1);
 });
 
 test('a compressed log of reads is read once', async () => {
   await using log = await openSearchableLog();
   await log.write(reads(100));
   await MISHAPS.compressed(log);
-  assert.equal(await countParsed(log, log.known), 100);
-  assert.equal(await countParsed(log, log.known), 0);
+  assert.equal(await countParsed(log, log.stretchCache), 100);
+  assert.equal(await countParsed(log, log.stretchCache), 0);
 });
 
 test('a notable line that was changed between skipped reads is counted', async () => {
   await using log = await openSearchableLog();
   await log.write([...reads(50), 'change', ...reads(50)]);
   await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
-  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).unverified, 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).unverified, 1);
 });
 
 test('the first search of a running audit-sink does not verify the reads that it wrote', async () => {

@@ -34,7 +34,7 @@ export async function prepareSink(options: RealBusOptions = {}) {
   const env: Record<string, string> = {
     AUDIT_LOG_PATH: logPath,
     NATS_URL: bus.nats.url,
-    NATS_NKEY_SEED: bus.nkeySeedOf('audit-sink'),
+    NATS_NKEY_SEED: bus.getNkeySeed('audit-sink'),
     OPS_PORT: '0',
   };
   const logLines: string[] = [];
@@ -46,7 +46,7 @@ export async function prepareSink(options: RealBusOptions = {}) {
     logPath,
     env,
     logLines,
-    publisher: await bus.as('pillar-api'),
+    publisher: await bus.connectAs('pillar-api'),
     deadLetters: async () =>
       (await readStream(bus, AUDIT_DEAD_STREAM)).map((message) => decode(zDeadLetter, message)),
     anchors: async () =>
@@ -61,7 +61,7 @@ export async function prepareSink(options: RealBusOptions = {}) {
 
 /** Returns every message that is still in a stream. */
 export async function readStream(bus: RealBus, stream: string): Promise<Buffer[]> {
-  const observer = await bus.witness();
+  const observer = await bus.connectObserver();
   const info = await observer.request(`$JS.API.STREAM.INFO.${stream}`);
   const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
   const messages: Buffer[] = [];

@@ -52,7 +52,7 @@ describe('the webhook', () => {
     await waitFor('all', () => webhook.ids().length >= expectedIds.length);
     assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
     assert.equal(webhook.ids().length, expectedIds.length);
-    assert.ok(webhook.lists.every((list) => list.length <= 50));
+    assert.ok(webhook.batches.every((list) => list.length <= 50));
     await waitFor('the file too', async () => (await readIds(sink.logPath)).length >= expectedIds.length);
     assert.deepEqual(webhook.ids(), (await readIds(sink.logPath)).slice(-expectedIds.length));
   });
@@ -94,7 +94,7 @@ describe('the webhook', () => {
     const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 'expired' });
     const expectedIds = await publishMany(sink.publisher, 'renewal', 20);
     await using _running = await startSink(webhook, { AUDIT_WEBHOOK_CONFIG_FILE: config });
-    await waitFor('many rejections', () => webhook.lists.length >= 15);
+    await waitFor('many rejections', () => webhook.batches.length >= 15);
     await writeFile(config, (await readFile(config, 'utf8')).replace('expired', 'renewed'));
     await waitFor('all', () => new Set(webhook.ids()).size >= expectedIds.length);
     assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
@@ -107,10 +107,10 @@ describe('the webhook', () => {
     });
     await using _running = await startSink(webhook);
     const expectedIds = await publishMany(sink.publisher, 'echo', 60);
-    await waitFor('all', () => webhook.lists.flat().length >= expectedIds.length);
+    await waitFor('all', () => webhook.batches.flat().length >= expectedIds.length);
     await publishMany(sink.publisher, 'after-echo', 1);
-    await waitFor('the next', () => webhook.lists.flat().includes('after-echo-0'));
-    assert.equal(webhook.lists.flat().length, expectedIds.length + 1, 'nothing came twice');
+    await waitFor('the next', () => webhook.batches.flat().includes('after-echo-0'));
+    assert.equal(webhook.batches.flat().length, expectedIds.length + 1, 'nothing came twice');
   });
 
   test('that hangs does not delay the shutdown of the sink', async () => {
@@ -182,7 +182,7 @@ describe('the webhook', () => {
     const others = ids.filter((id) => id !== 'many-77');
     await waitFor('the others', () => webhook.ids().length >= others.length);
     assert.deepEqual(webhook.ids(), others);
-    assert.ok(webhook.lists.every((list) => list.length <= 50));
+    assert.ok(webhook.batches.every((list) => list.length <= 50));
     const [letter] = await waitFor('the letter', async () => {
       const letters = await sink.deadLetters();
       return letters.length > 0 ? letters : undefined;
@@ -219,7 +219,7 @@ describe('the webhook', () => {
       return webhook.ids().includes('policy-4') && (await readIds(sink.logPath)).includes('policy-4');
     });
     assert.deepEqual(webhook.ids(), ['policy-1', 'policy-3', 'policy-4']);
-    const bodies = (webhook.taken as { level: string; requestObject?: object }[]).map((event) => [
+    const bodies = (webhook.accepted as { level: string; requestObject?: object }[]).map((event) => [
       event.level,
       event.requestObject && toPlain(event.requestObject as Value),
     ]);
@@ -261,7 +261,7 @@ describe('the webhook', () => {
     await publish(sink.publisher, buildAuditEvent('last'));
     await waitFor('the last', () => webhook.ids().includes('last'));
     assert.deepEqual(webhook.ids(), ['fits', 'cut', 'last']);
-    const [intact, truncated] = webhook.taken as {
+    const [intact, truncated] = webhook.accepted as {
       requestObject?: unknown;
       annotations?: Record<string, string>;
     }[];

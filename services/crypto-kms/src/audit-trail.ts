@@ -35,7 +35,7 @@ export type AuditTrail = {
    * Queues the record, so that the reply doesn't have to wait for the stream.
    * @throws ColonnadeError `overloaded`
    */
-  later(span: AuditSpan, outcome: AuditOutcome, call: CallContext): Promise<void>;
+  completeLater(span: AuditSpan, outcome: AuditOutcome, call: CallContext): Promise<void>;
 };
 
 export const ANONYMOUS_USER = { username: 'system:anonymous', groups: ['system:unauthenticated'] } as const;
@@ -55,7 +55,7 @@ export function createAuditTrail(auditor: Auditor, queue: RecordQueue): AuditTra
           ? {}
           : { annotations: { [AUDIT_ON_BEHALF_OF]: call.user } }),
       }),
-    later(span, outcome, call) {
+    completeLater(span, outcome, call) {
       const store = async () => {
         // Let the reply go out before building the record.
         await yieldToEventLoop();

@@ -44,7 +44,7 @@ async function createBundle(
       checkMergeScope(context, master, minion_id);
       return openValue(deps.keys, buildAad(context), enc);
     });
-    deps.telemetry.itemsAnswered('bundle.merger', decrypted);
+    deps.telemetry.itemsProcessed('bundle.merger', decrypted);
     const values = decrypted.map((item) => {
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
       return item.result;
@@ -99,7 +99,7 @@ async function releaseKeys(
       withSpan('release keys', { kind: 'server', traceparent: merge.traceparent }, () => release(merge)),
     ),
   );
-  deps.telemetry.itemsAnswered('release.merger', merges);
+  deps.telemetry.itemsProcessed('release.merger', merges);
   return { merges, keys };
 }
 

@@ -27,7 +27,7 @@ export async function changeFields(
   keys: KekProvider,
   generate: RecipeGenerator,
   { context, keep, also, set, generate: recipes }: FieldsChange,
-): Promise<{ plaintext: Value; made: Value[] }> {
+): Promise<{ plaintext: Value; generated: Value[] }> {
   const fields = toOrderedObject([]);
   for (const source of [keep, also])
     if (source) Object.assign(fields, pickFields(openValue(keys, buildAad(context), source.enc), source.ids));
@@ -40,7 +40,7 @@ export async function changeFields(
   const generated: Value[] = [];
   for (const recipe of recipes)
     generated.push(buildGeneratedOutline(recipe, await generate(recipe, context), seal));
-  return { plaintext: Object.keys(fields).length === 0 ? null : fields, made: generated };
+  return { plaintext: Object.keys(fields).length === 0 ? null : fields, generated };
 }
 
 function buildGeneratedOutline(

@@ -77,12 +77,12 @@ export function createGrants(holders: HolderLookup, usedGrants: UsedGrants, nowS
     async use(grant, act, resource, reveals) {
       const use: GrantUse = {};
       try {
-        const { reader, claims } = await verifySignature(holders, grant, nowS());
-        use.holder = { sub: reader.sub, tokenId: reader.token_id };
-        checkPurpose(reader, claims, act, resource);
-        checkReveals(reader, reveals);
+        const { holder, claims } = await verifySignature(holders, grant, nowS());
+        use.holder = { sub: holder.sub, tokenId: holder.token_id };
+        checkPurpose(holder, claims, act, resource);
+        checkReveals(holder, reveals);
         // Do this last, so that a grant refused for any other reason isn't used up.
-        if (!(await usedGrants.use(reader.token_id, claims.jti))) throw invalidGrantError('was used already');
+        if (!(await usedGrants.use(holder.token_id, claims.jti))) throw invalidGrantError('was used already');
       } catch (error) {
         use.refusal = toGrantRefusal(error);
       }
@@ -158,7 +158,7 @@ async function verifySignature(holders: HolderLookup, grant: string, nowS: numbe
   // `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
     throw invalidGrantError(`is valid for longer than ${GRANT_LIFETIME_S} s`);
-  return { reader: holder as GrantHolder, claims: claims.data };
+  return { holder: holder as GrantHolder, claims: claims.data };
 }
 
 function constantTimeEqual(a: string, b: string): boolean {

@@ -18,8 +18,8 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
     readTaskStates: {
       everyMs: 500,
       run: tasks.refresh,
-      countFailure: telemetry.countTaskStatesFault,
-      logFailure: telemetry.taskStatesFault,
+      countFailure: telemetry.countTaskStatesFailure,
+      logFailure: telemetry.taskStatesFailed,
     },
   } satisfies JobTable;
 }
@@ -38,7 +38,7 @@ export function tokenJobs(
         if (days !== undefined && nowMs !== undefined) await readers.removeExpired(nowMs - days * 86_400_000);
       },
       backoff: { firstMs: 1000, maxMs: 600_000 },
-      logFailure: telemetry.oldTokensFault,
+      logFailure: telemetry.tokenCleanupFailed,
     },
   } satisfies JobTable;
 }
@@ -66,14 +66,14 @@ export function keyJobs(config: KmsConfig, key: KeyJobDeps, telemetry: Telemetry
       everyMs: getKeyPollMs(config),
       waitsFirst: true,
       run: () => maintainKey(key.rotation),
-      countFailure: telemetry.countKeyringFault,
-      logFailure: (error) => telemetry.keyringFault(toColonnadeError(error)),
+      countFailure: telemetry.countKeyringFailure,
+      logFailure: (error) => telemetry.keyringFailed(toColonnadeError(error)),
     },
     publishKeyEvents: {
       everyMs: 1000,
       run: key.publishEvents,
-      countFailure: telemetry.countKeyEventFault,
-      logFailure: (error) => telemetry.keyEventFault(key.name, error),
+      countFailure: telemetry.countKeyEventFailure,
+      logFailure: (error) => telemetry.keyEventFailed(key.name, error),
       logsOnce: true,
     },
   } satisfies JobTable;

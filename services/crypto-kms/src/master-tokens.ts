@@ -56,7 +56,7 @@ export async function loadIdentityKeys(state: KmsState): Promise<IdentityKeys> {
     const first = await generatePrivateJwk();
     return { format: 'colonnade-identity-key/1' as const, active: first.kid, keys: [first] };
   });
-  return toIdentityKeys(state.place(file), content);
+  return toIdentityKeys(state.locate(file), content);
 }
 
 async function toIdentityKeys(file: string, content: z.output<typeof zKeyFile>): Promise<IdentityKeys> {

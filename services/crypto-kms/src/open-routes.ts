@@ -74,14 +74,14 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
       await span.complete(toFailureOutcome(toColonnadeError(error)));
       throw error;
     }
-    telemetry.itemsAnswered('open.merger', items);
+    telemetry.itemsProcessed('open.merger', items);
     const outcome = {
       code: 200,
       annotations: { ...buildOutcomeAnnotations(items), ...buildRefusalAnnotations(request, items) },
     };
     if (items.some((item) => !item.ok && item.error.code === 'kms_refused'))
       await span.complete({ ...outcome, code: 403, reason: 'kms_refused' });
-    else await trail.later(span, outcome, call);
+    else await trail.completeLater(span, outcome, call);
     return { items };
   };
 }

@@ -55,8 +55,8 @@ export function maintenanceRoutes(
       user: { username: 'pillar-api', groups: ['colonnade:services'] },
     });
     const items = await work();
-    telemetry.itemsAnswered(verb, items);
-    await trail.later(span, { code: 200, annotations: buildOutcomeAnnotations(items) }, call);
+    telemetry.itemsProcessed(verb, items);
+    await trail.completeLater(span, { code: 200, annotations: buildOutcomeAnnotations(items) }, call);
     return { items };
   };
   return [
@@ -70,8 +70,8 @@ export function maintenanceRoutes(
         const generate = createGenerator();
         return processEachItem(items, call, async (change) => {
           checkSealContext(change.context);
-          const { plaintext, made } = await changeFields(keys, generate, change);
-          return { enc: sealItem(keys, change.context, plaintext), made };
+          const { plaintext, generated } = await changeFields(keys, generate, change);
+          return { enc: sealItem(keys, change.context, plaintext), made: generated };
         });
       }),
     ),
@@ -185,7 +185,7 @@ export function resealRoute(keys: KekProvider, guard: GrantGuard, telemetry: Tel
         return resealValue(keys, { from: buildAad(from), to: buildAad(to) }, enc);
       });
     });
-    telemetry.itemsAnswered('reseal', results);
+    telemetry.itemsProcessed('reseal', results);
     return { items: results };
   });
 }

@@ -51,13 +51,13 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   );
   const queue = metrics.flow('audit_queue');
   return {
-    handled({ endpoint, code, durationMs }: { endpoint: string; code: string; durationMs: number }) {
+    requestHandled({ endpoint, code, durationMs }: { endpoint: string; code: string; durationMs: number }) {
       requests.inc({ endpoint, code });
       durations.observe({ endpoint }, durationMs / 1000);
       if (code === 'ok') return;
       logger.warn({ endpoint, code, durationMs: Math.round(durationMs) }, 'request refused');
     },
-    itemsAnswered(endpoint: string, results: readonly ItemResult<unknown>[]) {
+    itemsProcessed(endpoint: string, results: readonly ItemResult<unknown>[]) {
       for (const [code, count] of countOutcomes(results)) {
         items.inc({ endpoint, code }, count);
         if (code !== 'ok') logger.warn({ endpoint, code, count, of: results.length }, 'items refused');
@@ -88,17 +88,18 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     rootKeyAtRisk: (cause: string) => logger.error({ cause }, 'the root key check found a problem'),
     rootKeyCheckSkipped: (error: unknown) =>
       logger.warn({ err: error }, 'the root key check could not read or write the shared state'),
-    countKeyringFault: () => keyringFailures.inc(),
-    keyringFault: (error: Error) => logger.error({ err: error }, 'the keyring cannot be read or rotated'),
+    countKeyringFailure: () => keyringFailures.inc(),
+    keyringFailed: (error: Error) => logger.error({ err: error }, 'the keyring cannot be read or rotated'),
     keyEventPublished: (type: string, subject: string) =>
       logger.debug({ type, subject }, 'key event published'),
-    countKeyEventFault: () => keyEventFailures.inc(),
-    keyEventFault: (key: string, error: unknown) =>
+    countKeyEventFailure: () => keyEventFailures.inc(),
+    keyEventFailed: (key: string, error: unknown) =>
       logger.warn({ key, err: error }, 'a key event cannot be published; trying again'),
-    countTaskStatesFault: () => taskStateFailures.inc(),
-    taskStatesFault: (error: unknown) =>
+    countTaskStatesFailure: () => taskStateFailures.inc(),
+    taskStatesFailed: (error: unknown) =>
       logger.warn({ err: error }, 'the list of active tasks cannot be read'),
-    oldTokensFault: (error: unknown) => logger.warn({ err: error }, 'expired API tokens cannot be deleted'),
+    tokenCleanupFailed: (error: unknown) =>
+      logger.warn({ err: error }, 'expired API tokens cannot be deleted'),
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
         { seconds, least: MIN_PREPUBLISH_S },
@@ -113,17 +114,17 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     recordsLost(count: number) {
       lost.inc(count);
-      queue.dropped(count, 'crypto-kms stopped first');
+      queue.recordDrops(count, 'crypto-kms stopped first');
       logger.error({ count }, 'audit records dropped at shutdown');
     },
     recordUnstorable(error: ColonnadeError) {
       unstorable.inc();
-      queue.dropped(1, error);
+      queue.recordDrops(1, error);
       logger.error({ code: error.code, err: error }, 'audit record cannot be stored');
     },
     recordsPending(count: number) {
       pending.set(count);
-      queue.waiting(count);
+      queue.setQueueLength(count);
     },
   };
 }

@@ -45,21 +45,22 @@ const context = {
   name: 'x',
 };
 const reveal = async () =>
-  api.request(kmsOpenForApi, await kms.granted(kmsOpenForApi, { context, enc }), call());
+  api.request(kmsOpenForApi, await kms.withAdminGrant(kmsOpenForApi, { context, enc }), call());
 const merge = async (budgetMs: number) =>
   merger.request(
     kmsOpenForMerger,
     { token, master: 'm1', minion_id: 'web1', items: [{ context, enc }] },
     call(budgetMs),
   );
-const countMerges = async () => (await kms.records()).filter((record) => record.verb === 'open').length;
+const countMerges = async () =>
+  (await kms.readAuditRecords()).filter((record) => record.verb === 'open').length;
 
 before(async () => {
   kms = await prepareKms();
   ({ url } = await kms.start({ KMS_AUDIT_BUFFER: String(BUFFER) }));
-  api = await kms.bus.as('pillar-api');
-  merger = await kms.bus.as('pillar-merger');
-  const request = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
+  api = await kms.bus.connectAs('pillar-api');
+  merger = await kms.bus.connectAs('pillar-merger');
+  const request = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
   ({ token, jti } = await api.request(kmsIssueMaster, request, call()));
   const { items } = await api.request(kmsSeal, { items: [{ context, value: 'v' }] }, call());
   assert.ok(items[0]?.ok);
@@ -68,14 +69,14 @@ before(async () => {
 after(() => kms[Symbol.asyncDispose]());
 
 async function removeStream(): Promise<void> {
-  const observer = await kms.bus.witness();
+  const observer = await kms.bus.connectObserver();
   await waitFor('no record under way', async () => (await countPending()) === 0);
   await observer.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
   await observer.close();
 }
 
 async function restoreStream(): Promise<void> {
-  const provisioner = await kms.bus.as('provisioner');
+  const provisioner = await kms.bus.connectAs('provisioner');
   await provisioner.provisionStreams({
     maxEventsBytes: 16 * 1024 * 1024,
     maxAuditBytes: 16 * 1024 * 1024,
@@ -93,7 +94,7 @@ test('does nothing that needs an audit record while records cannot be stored', a
   await assertRejectsWithCode(reveal(), 'bus_unavailable');
   await assertRejectsWithCode(
     kms
-      .granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 })
+      .withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 })
       .then((request) => api.request(kmsIssueMaster, request, call())),
     'bus_unavailable',
   );
@@ -106,12 +107,12 @@ test('does nothing that needs an audit record while records cannot be stored', a
     expires_at_ms: null,
   };
   await assertRejectsWithCode(
-    api.request(kmsPutReader, await kms.granted(kmsPutReader, put), call()),
+    api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, put), call()),
     'bus_unavailable',
   );
   assert.equal((await readdir(path.join(kms.stateDir, 'readers'))).length, 1);
   await assertRejectsWithCode(
-    api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti }), call()),
+    api.request(kmsRevokeIdentity, await kms.withAdminGrant(kmsRevokeIdentity, { jti }), call()),
     'bus_unavailable',
   );
   assert.deepEqual(await readdir(path.join(kms.stateDir, 'revoked')), []);

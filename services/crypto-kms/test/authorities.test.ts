@@ -14,17 +14,20 @@ const recipe = { type: 'certificate' as const, ca: 'internal', names: ['a.exampl
 for (const KMS_STATE of ['folder', 'stream'])
   test(`a CA in a ${KMS_STATE} takes each rotation step once, and still signs after the root key changes`, async () => {
     await using kms = await prepareKms({ kmsState: KMS_STATE === 'stream' });
-    const api = await kms.bus.as('pillar-api');
+    const api = await kms.bus.connectAs('pillar-api');
     const [oldRoot, newRoot] = [randomBytes(32), randomBytes(32)];
     const start = (root: Buffer, overrides = {}) =>
       kms.start({ KMS_STATE, KMS_ROOT_KEY_B64: root.toString('base64'), ...overrides });
     if (KMS_STATE === 'stream') {
       const root = toRootKey(createSecretKey(oldRoot));
-      await moveToStream({ bus: await kms.bus.as('crypto-kms'), root, dir: kms.stateDir }, { isNew: true });
+      await moveToStream(
+        { bus: await kms.bus.connectAs('crypto-kms'), root, dir: kms.stateDir },
+        { isNew: true },
+      );
     }
     const first = await start(oldRoot);
     const create = async () => {
-      const request = await kms.granted(kmsCreateAuthority, {
+      const request = await kms.withAdminGrant(kmsCreateAuthority, {
         name: 'internal',
         hosts: [],
         names: ['*.example'],
@@ -33,7 +36,7 @@ for (const KMS_STATE of ['folder', 'stream'])
     };
     const { bundle } = await create();
     const rotate = async () => {
-      const request = await kms.granted(kmsRotateAuthority, { name: 'internal', step: 1 });
+      const request = await kms.withAdminGrant(kmsRotateAuthority, { name: 'internal', step: 1 });
       return await api.request(kmsRotateAuthority, request, call(BUDGET_MS));
     };
     const steps = await Promise.allSettled([rotate(), rotate()]);

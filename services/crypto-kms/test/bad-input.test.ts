@@ -24,10 +24,10 @@ let token: string;
 before(async () => {
   kms = await prepareKms();
   await kms.start({ KMS_OPENS_PER_SECOND: '500' });
-  api = await kms.bus.raw('pillar-api');
-  merger = await kms.bus.raw('pillar-merger');
-  const bus = await kms.bus.as('pillar-api');
-  const request = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 });
+  api = await kms.bus.connectRaw('pillar-api');
+  merger = await kms.bus.connectRaw('pillar-merger');
+  const bus = await kms.bus.connectAs('pillar-api');
+  const request = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 });
   ({ token } = await bus.request(kmsIssueMaster, request, call()));
 });
 after(() => kms[Symbol.asyncDispose]());
@@ -124,7 +124,7 @@ describe('rejects a malformed request entirely, and says why', () => {
     });
   }
   test('and records none of them as encrypted', async () => {
-    assert.equal((await kms.records()).filter((record) => record.verb === 'seal').length, 0);
+    assert.equal((await kms.readAuditRecords()).filter((record) => record.verb === 'seal').length, 0);
     assert.equal((await sendRaw(api, kmsSeal.subject, buildSealBody(validItem))).code, 'ok');
   });
 });
@@ -203,7 +203,7 @@ test('does no work after the time budget runs out', async () => {
 });
 
 test('rate-limits and audits a master that asks for too much, without affecting others', async () => {
-  const bus = await kms.bus.as('pillar-merger');
+  const bus = await kms.bus.connectAs('pillar-merger');
   const item = {
     context: { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'x' },
     enc: 1n,
@@ -221,13 +221,15 @@ test('rate-limits and audits a master that asks for too much, without affecting 
       .length >= 2,
     true,
   );
-  const records = (await kms.records()).filter((record) => record.responseStatus?.reason === 'rate_limited');
+  const records = (await kms.readAuditRecords()).filter(
+    (record) => record.responseStatus?.reason === 'rate_limited',
+  );
   assert.equal(records.length >= 2, true);
   assert.equal(records[0]?.user.username, 'master:m1');
 });
 
 test('a caller can reach only its own endpoints', async () => {
-  const bus = await kms.bus.as('pillar-merger');
+  const bus = await kms.bus.connectAs('pillar-merger');
   await assertRejectsWithCode(
     bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call()),
     'bus_unavailable',

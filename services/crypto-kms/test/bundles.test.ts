@@ -20,12 +20,12 @@ import { call, prepareKms } from './support.ts';
 const kms = await prepareKms();
 after(() => kms[Symbol.asyncDispose]());
 await kms.start();
-const [api, merger] = [await kms.bus.as('pillar-api'), await kms.bus.as('pillar-merger')];
+const [api, merger] = [await kms.bus.connectAs('pillar-api'), await kms.bus.connectAs('pillar-merger')];
 
 async function issueMasterToken(master: string) {
   const { token } = await api.request(
     kmsIssueMaster,
-    await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 }),
+    await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 3600 }),
     call(),
   );
   return { token, master };
@@ -67,7 +67,7 @@ const getCodes = ({ merges }: Awaited<ReturnType<typeof release>>) =>
 
 test('a key decrypts its bundle, and the merge is audited before the key is returned', async () => {
   assert.equal(open((await release(m2, label)).keys[0]), '["a of minion","b of minion"]');
-  const records = (await kms.records()).filter(({ objectRef }) => objectRef?.name === 'db');
+  const records = (await kms.readAuditRecords()).filter(({ objectRef }) => objectRef?.name === 'db');
   assert.deepEqual(
     records.map(({ verb, requestURI, user, annotations }) => [
       verb,
@@ -81,7 +81,8 @@ test('a key decrypts its bundle, and the merge is audited before the key is retu
 
 test("a compromised merger gets no key for a cached bundle without the master's token", async () => {
   const countRefusals = async () =>
-    (await kms.records()).filter(({ responseStatus }) => responseStatus?.status === 'Failure').length;
+    (await kms.readAuditRecords()).filter(({ responseStatus }) => responseStatus?.status === 'Failure')
+      .length;
   const before = await countRefusals();
   for (const [caller, minion, code] of [
     [m1, 'db', 'kms_refused'],

@@ -47,9 +47,9 @@ describe('fuzzing a running KMS', () => {
       KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
       KMS_OPENS_PER_SECOND: '1000000',
     });
-    [api, merger] = [await kms.bus.as('pillar-api'), await kms.bus.as('pillar-merger')];
-    [rawApi, rawMerger] = [await kms.bus.raw('pillar-api'), await kms.bus.raw('pillar-merger')];
-    const issueRequest = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
+    [api, merger] = [await kms.bus.connectAs('pillar-api'), await kms.bus.connectAs('pillar-merger')];
+    [rawApi, rawMerger] = [await kms.bus.connectRaw('pillar-api'), await kms.bus.connectRaw('pillar-merger')];
+    const issueRequest = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
     ({ token: master } = await api.request(kmsIssueMaster, issueRequest, call()));
     const plainItems = [SECRET, 'another'].map((value) => ({ context, value }));
     const { items } = await api.request(kmsSeal, { items: plainItems }, call());
@@ -97,9 +97,9 @@ describe('fuzzing a running KMS', () => {
 
     const reveal = (grant: string) => ({ grant, context, enc: toPlain(sealed[0] as Value) });
     const revealRequest = { context, enc: sealed[0] as Value };
-    const { grant: validGrant } = await kms.granted(kmsOpenForApi, revealRequest);
+    const { grant: validGrant } = await kms.withAdminGrant(kmsOpenForApi, revealRequest);
     const otherRequest = { ...revealRequest, context: { ...context, name: `${context.name}x` } };
-    const { grant: otherGrant } = await kms.granted(kmsOpenForApi, otherRequest);
+    const { grant: otherGrant } = await kms.withAdminGrant(kmsOpenForApi, otherRequest);
     await assertRefusesMutants(rawApi, kmsOpenForApi.subject, [validGrant, otherGrant], reveal);
     const revealed = await api.request(
       kmsOpenForApi,
@@ -110,12 +110,12 @@ describe('fuzzing a running KMS', () => {
 
     const workload = { kind: 'service', service: 'shop' } as const;
     const sid = randomUUID();
-    const enrollRequest = await kms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+    const enrollRequest = await kms.withAdminGrant(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
     const { token: oneTimeToken } = await api.request(kmsCreateEnrollment, enrollRequest, call());
     await assertRefusesMutants(rawApi, kmsEnroll.subject, [oneTimeToken], (token) => ({ token }));
     const { token: service } = await api.request(kmsEnroll, { token: oneTimeToken }, call());
 
-    const taskRequest = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
+    const taskRequest = await kms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
     const task = await api.request(kmsIssueTask, taskRequest, call());
     await assertRefusesMutants(rawApi, kmsRenewWorkload.subject, [service, task.token], (token) => ({
       token,

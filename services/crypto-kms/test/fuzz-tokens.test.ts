@@ -202,7 +202,7 @@ describe('one-time tokens', () => {
     ];
     const genuine: string[] = [];
     for (const workload of workloads)
-      genuine.push((await enrollments.make(workload, randomUUID(), 600)).token);
+      genuine.push((await enrollments.create(workload, randomUUID(), 600)).token);
     await assertMutantsRefused(genuine, (token) => enrollments.use(token));
     for (const [i, token] of genuine.entries()) {
       assert.deepEqual((await enrollments.use(token)).workload, workloads[i]);

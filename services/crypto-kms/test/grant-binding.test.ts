@@ -111,7 +111,7 @@ describe('a grant', () => {
   before(async () => {
     kms = await prepareKms();
     await kms.start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') });
-    thief = await kms.bus.as('pillar-api');
+    thief = await kms.bus.connectAs('pillar-api');
   });
   after(() => kms[Symbol.asyncDispose]());
 
@@ -128,7 +128,7 @@ describe('a grant', () => {
 
   for (const [endpoint, message, changes] of REQUESTS)
     test(`for ${endpoint.subject} is valid only for that exact request`, async () => {
-      const { grant } = (await kms.granted(endpoint, message)) as { grant: string };
+      const { grant } = (await kms.withAdminGrant(endpoint, message)) as { grant: string };
       for (const change of changes)
         await assertRejectsWithCode(
           thief.request(endpoint, { ...message, ...change, grant }, call()),

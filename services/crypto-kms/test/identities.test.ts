@@ -38,15 +38,15 @@ before(async () => {
   ({ url } = await kms.start());
   // Start a second replica on the same state, so the requests below may reach either one.
   await kms.start();
-  api = await kms.bus.as('pillar-api');
-  merger = await kms.bus.as('pillar-merger');
+  api = await kms.bus.connectAs('pillar-api');
+  merger = await kms.bus.connectAs('pillar-merger');
 });
 after(() => kms[Symbol.asyncDispose]());
 
 const issue = async (master: string) =>
-  api.request(kmsIssueMaster, await kms.granted(kmsIssueMaster, { master, lifetime_s: 600 }), call());
+  api.request(kmsIssueMaster, await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 600 }), call());
 const revoke = async (jti: string) =>
-  api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti }), call());
+  api.request(kmsRevokeIdentity, await kms.withAdminGrant(kmsRevokeIdentity, { jti }), call());
 
 /** Returns the result code of a merge with this token. An item that fails to decrypt still counts as `let in`. */
 async function openWith(token: string, master = 'm1'): Promise<string> {
@@ -74,7 +74,7 @@ async function putReader(rights: ('reveal' | 'admin')[], sub: string, expiresAtM
     grant_key_hex: deriveGrantKey(reader.token).toString('hex'),
     expires_at_ms: expiresAtMs,
   };
-  await api.request(kmsPutReader, await kms.granted(kmsPutReader, message), call());
+  await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, message), call());
   return { ...reader, sub, message };
 }
 
@@ -115,9 +115,9 @@ describe('master tokens', () => {
     const request = async ({ grant }: { grant: string }) =>
       api.request(kmsIssueMaster, { grant, ...issueMessage }, call());
     const jti = randomUUID();
-    const revokeRequest = await kms.granted(kmsRevokeIdentity, { jti });
+    const revokeRequest = await kms.withAdminGrant(kmsRevokeIdentity, { jti });
     await assertRejectsWithCode(
-      request(await kms.granted(kmsIssueMaster, { ...issueMessage, master: 'm2' })),
+      request(await kms.withAdminGrant(kmsIssueMaster, { ...issueMessage, master: 'm2' })),
       'unauthorized',
     );
     await assertRejectsWithCode(request(revokeRequest), 'unauthorized');
@@ -128,7 +128,7 @@ describe('master tokens', () => {
       api.request(kmsRevokeIdentity, { ...revokeRequest, jti: randomUUID() }, call()),
       'unauthorized',
     );
-    const failed = (await kms.records()).filter(
+    const failed = (await kms.readAuditRecords()).filter(
       (record) =>
         record.verb === 'master.issue' &&
         record.stage === 'ResponseComplete' &&
@@ -148,7 +148,7 @@ describe('master tokens', () => {
   test('a change is audited before it is made', async () => {
     const { jti } = await issue('m7');
     await revoke(jti);
-    const stages = (await kms.records())
+    const stages = (await kms.readAuditRecords())
       .filter((record) => record.objectRef?.name === jti)
       .map((record) => record.stage);
     assert.deepEqual(stages, ['RequestReceived', 'ResponseComplete']);
@@ -163,7 +163,7 @@ describe('readers', () => {
       api.request(kmsIssueMaster, await withGrant(bob, kmsIssueMaster, request), call());
     for (let i = 0; i < 4; i += 1) await use();
     const remove = async () =>
-      api.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: bob.id }), call());
+      api.request(kmsDeleteReader, await kms.withAdminGrant(kmsDeleteReader, { token_id: bob.id }), call());
     assert.equal((await remove()).deleted, true);
     assert.equal((await remove()).deleted, false);
     for (let i = 0; i < 4; i += 1) await assertRejectsWithCode(use(), 'unauthorized');
@@ -171,10 +171,10 @@ describe('readers', () => {
 
   test('cannot be registered by a non-admin or taken over with another key', async () => {
     const carol = await putReader(['reveal'], 'carol');
-    await api.request(kmsPutReader, await kms.granted(kmsPutReader, carol.message), call());
+    await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, carol.message), call());
     const stolen = { ...carol.message, grant_key_hex: randomBytes(32).toString('hex') };
     await assertRejectsWithCode(
-      api.request(kmsPutReader, await kms.granted(kmsPutReader, stolen), call()),
+      api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, stolen), call()),
       'conflict',
     );
     const escalated = { ...carol.message, rights: ['admin' as const] };
@@ -207,7 +207,7 @@ test('a deleted bootstrap token stays deleted after a restart, but a new one is 
   await assertRejectsWithCode(use(), 'unauthorized');
   await (await start())[Symbol.asyncDispose]();
   await use();
-  const request = await kms.granted(kmsDeleteReader, { token_id: second.id });
+  const request = await kms.withAdminGrant(kmsDeleteReader, { token_id: second.id });
   assert.equal((await api.request(kmsDeleteReader, request, call())).deleted, true);
   await (await start())[Symbol.asyncDispose]();
   await assertRejectsWithCode(use(), 'unauthorized');
@@ -216,15 +216,19 @@ test('a deleted bootstrap token stays deleted after a restart, but a new one is 
 test('the bootstrap token is restored when no other admin is left', async () => {
   await using isolatedKms = await prepareKms();
   const first = await isolatedKms.start();
-  const isolatedApi = await isolatedKms.bus.as('pillar-api');
+  const isolatedApi = await isolatedKms.bus.connectAs('pillar-api');
   await isolatedApi.request(
     kmsDeleteReader,
-    await isolatedKms.granted(kmsDeleteReader, { token_id: isolatedKms.admin.id }),
+    await isolatedKms.withAdminGrant(kmsDeleteReader, { token_id: isolatedKms.admin.id }),
     call(),
   );
   const use = async () => {
     const request = { master: 'm1', lifetime_s: 60 };
-    return isolatedApi.request(kmsIssueMaster, await isolatedKms.granted(kmsIssueMaster, request), call());
+    return isolatedApi.request(
+      kmsIssueMaster,
+      await isolatedKms.withAdminGrant(kmsIssueMaster, request),
+      call(),
+    );
   };
   await assertRejectsWithCode(use(), 'unauthorized');
   await first[Symbol.asyncDispose]();

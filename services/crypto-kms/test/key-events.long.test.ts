@@ -23,23 +23,23 @@ let kms: PreparedKms;
 let api: Bus;
 before(async () => {
   kms = await prepareKms();
-  api = await kms.bus.as('pillar-api');
+  api = await kms.bus.connectAs('pillar-api');
 });
 after(() => kms[Symbol.asyncDispose]());
 
 const ROOT = { KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
 const WAIT_OPTIONS = { limitMs: 20_000 };
 const rotate = async () =>
-  api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name: 'pillars' }), call());
+  api.request(kmsRotateKey, await kms.withAdminGrant(kmsRotateKey, { name: 'pillars' }), call());
 type VersionEndpoint = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
 const buildRequest = (endpoint: VersionEndpoint, version: number) =>
-  kms.granted(endpoint, { name: 'pillars', version });
+  kms.withAdminGrant(endpoint, { name: 'pillars', version });
 const setMinVersion = async (version: number) =>
   api.request(kmsSetMinVersion, await buildRequest(kmsSetMinVersion, version), call());
 
 /** Every event in the stream, with its subject. */
 async function readStoredEvents(): Promise<{ subject: string; event: CloudEvent }[]> {
-  const observer = await kms.bus.witness();
+  const observer = await kms.bus.connectObserver();
   const info = await observer.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
   const events: { subject: string; event: CloudEvent }[] = [];
@@ -119,7 +119,7 @@ test('retries a rejected event, even after a restart, without delaying the chang
     // Wait for the version from the previous test to become active.
     const { keys } = await api.request(kmsListKeys, {}, call());
     await waitForEvent(`activated ${keys.find(({ name }) => name === 'pillars')?.versions.at(-1)?.version}`);
-    const observer = await kms.bus.witness();
+    const observer = await kms.bus.connectObserver();
     await observer.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
     await observer.close();
     const { version } = await rotate();
@@ -131,7 +131,7 @@ test('retries a rejected event, even after a restart, without delaying the chang
     return version.version;
   })();
   const MIB = 1024 * 1024;
-  const provisioner = await kms.bus.as('provisioner');
+  const provisioner = await kms.bus.connectAs('provisioner');
   await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 });
   await using _service = await kms.start(ROOT);
   await waitForEvent(`activated ${next}`);

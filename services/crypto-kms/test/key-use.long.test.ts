@@ -22,7 +22,7 @@ test('warns about a heavily used key well before its limit, and exposes the coun
     KMS_KEY_PREPUBLISH_S: '1',
     KMS_KEY_WARN_ENCRYPTIONS: String(WARN_AT),
   });
-  const api = await kms.bus.as('pillar-api');
+  const api = await kms.bus.connectAs('pillar-api');
   const items = Array.from({ length: BATCH }, () => ({ context, value: 1 }));
   const seal = () => api.request(kmsSeal, { items }, call());
   const readGauge = async () => {

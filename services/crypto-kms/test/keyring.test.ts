@@ -24,7 +24,7 @@ let kms: PreparedKms;
 let api: Bus;
 before(async () => {
   kms = await prepareKms();
-  api = await kms.bus.as('pillar-api');
+  api = await kms.bus.connectAs('pillar-api');
 });
 after(() => kms[Symbol.asyncDispose]());
 
@@ -43,12 +43,12 @@ async function seal(): Promise<Enc> {
 }
 
 async function open(enc: Enc): Promise<unknown> {
-  const request = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
+  const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
   return (await api.request(kmsOpenForApi, request, call())).value;
 }
 
 const rotate = async (name = 'pillars') =>
-  api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name }), call());
+  api.request(kmsRotateKey, await kms.withAdminGrant(kmsRotateKey, { name }), call());
 
 const listVersions = async (key = 'pillars') =>
   (await api.request(kmsListKeys, {}, call())).keys.find(({ name }) => name === key)?.versions ?? [];
@@ -97,7 +97,7 @@ test('adopts the configured KEK as version 1, and both replicas decrypt its valu
     (await listVersions()).map(({ kid, state }) => `${kid} ${state}`),
     ['core-kek-v1 retired', 'pillars-v2 active'],
   );
-  const record = (await kms.records()).find(({ verb }) => verb === 'key.rotate');
+  const record = (await kms.readAuditRecords()).find(({ verb }) => verb === 'key.rotate');
   assert.equal(record?.objectRef?.name, 'pillars');
 });
 
@@ -118,7 +118,7 @@ test('only an admin can rotate a key, and only one that exists', async () => {
     'unauthorized',
   );
   await assertRejectsWithCode(rotate('other'), 'not_found');
-  const otherKeyRequest = await kms.granted(kmsRotateKey, { name: 'other' });
+  const otherKeyRequest = await kms.withAdminGrant(kmsRotateKey, { name: 'other' });
   await assertRejectsWithCode(
     api.request(kmsRotateKey, { ...otherKeyRequest, name: 'pillars' }, call()),
     'unauthorized',
@@ -137,11 +137,15 @@ test('rotates old keys and erases destroyed ones automatically, and audits both 
   await waitFor('two more versions', async () => (await listVersions()).length >= count + 2, {
     limitMs: 20_000,
   });
-  const barred = await kms.granted(kmsSetMinVersion, { name: 'pillars', version: 2 });
+  const barred = await kms.withAdminGrant(kmsSetMinVersion, { name: 'pillars', version: 2 });
   await api.request(kmsSetMinVersion, barred, call());
-  await api.request(kmsDestroyKey, await kms.granted(kmsDestroyKey, { name: 'pillars', version: 1 }), call());
+  await api.request(
+    kmsDestroyKey,
+    await kms.withAdminGrant(kmsDestroyKey, { name: 'pillars', version: 1 }),
+    call(),
+  );
   const listAutomaticActions = async () =>
-    (await kms.records())
+    (await kms.readAuditRecords())
       .filter(({ user, objectRef }) => user.username === 'crypto-kms' && objectRef?.resource === 'keys')
       .map(({ verb, objectRef, stage, responseStatus }) =>
         [verb, objectRef?.name, stage, responseStatus?.code].join(' '),
@@ -176,7 +180,7 @@ test('the identity key is listed, can be rotated manually, and is published befo
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const countPublished = async () => (await api.request(kmsJwks, {}, call())).keys.length;
   const getSignerKid = async (task: string) => {
-    const request = await kms.granted(kmsIssueTask, { task, template: 'deploy' });
+    const request = await kms.withAdminGrant(kmsIssueTask, { task, template: 'deploy' });
     return decodeProtectedHeader((await api.request(kmsIssueTask, request, call())).token).kid;
   };
   assert.deepEqual(
@@ -194,6 +198,6 @@ test('the identity key is listed, can be rotated manually, and is published befo
     ['identity-v1 retired', 'identity-v2 active'],
   );
   assert.equal(await countPublished(), count + 2);
-  const records = (await kms.records()).filter(({ verb }) => verb === 'key.rotate');
+  const records = (await kms.readAuditRecords()).filter(({ verb }) => verb === 'key.rotate');
   assert.ok(records.some(({ objectRef, user }) => objectRef?.name === 'identity' && user.username !== ''));
 });

@@ -34,14 +34,14 @@ test('reports readiness, serves requests and shuts down cleanly', async () => {
   const { child, seen, exited } = startProcess();
   const url = await waitFor('the ready line', () => findReadyUrl(seen.output));
   assert.equal((await fetch(`${url}/readyz`)).status, 200);
-  const api = await kms.bus.as('pillar-api');
+  const api = await kms.bus.connectAs('pillar-api');
   const context = { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'x' };
   const { items } = await api.request(kmsSeal, { items: [{ context, value: 'v' }] }, call());
   assert.ok(items[0]?.ok);
   child.kill('SIGTERM');
   assert.equal(await exited, 0);
   assert.match(seen.output, /"msg":"stopped"/u);
-  assert.equal((await kms.records()).filter((record) => record.verb === 'seal').length, 1);
+  assert.equal((await kms.readAuditRecords()).filter((record) => record.verb === 'seal').length, 1);
   for (const secret of [KEK_B64, kms.env.NATS_NKEY_SEED, kms.admin.token])
     assert.ok(!seen.output.includes(secret));
 });

@@ -38,7 +38,7 @@ let api: Bus;
 before(async () => {
   kms = await prepareKms();
   await kms.start();
-  api = await kms.bus.as('pillar-api');
+  api = await kms.bus.connectAs('pillar-api');
 });
 after(() => kms[Symbol.asyncDispose]());
 
@@ -68,7 +68,8 @@ async function seal(context: OpenContext, value: Value): Promise<Value> {
 }
 
 async function reveal(context: OpenContext, enc: Value): Promise<Value> {
-  return (await api.request(kmsOpenForApi, await kms.granted(kmsOpenForApi, { context, enc }), call())).value;
+  return (await api.request(kmsOpenForApi, await kms.withAdminGrant(kmsOpenForApi, { context, enc }), call()))
+    .value;
 }
 
 type Move = { from: OpenContext; to: OpenContext; enc: Value };
@@ -80,7 +81,7 @@ async function reseal(items: Move[], overrides: { grantFor?: Move[]; token?: str
 }
 
 const listRecords = async (verb: string, failed = false) =>
-  (await kms.records()).filter(
+  (await kms.readAuditRecords()).filter(
     (record) => record.verb === verb && (record.responseStatus?.status === 'Failure') === failed,
   );
 
@@ -123,7 +124,7 @@ test('a stolen pillar-api credential moves nothing without a grant for that exac
     api.request(kmsReseal, { grant: revealGrant, items: [move] }, call()),
     'unauthorized',
   );
-  const request = await kms.granted(kmsReseal, { items: [move] });
+  const request = await kms.withAdminGrant(kmsReseal, { items: [move] });
   await api.request(kmsReseal, request, call());
   await assertRejectsWithCode(api.request(kmsReseal, request, call()), 'unauthorized');
   assert.ok((await listRecords('reseal', true)).length >= 7);
@@ -133,7 +134,7 @@ test('a user who may not read secrets cannot move them, even as an admin', async
   const { token, id } = makeApiToken();
   const grant_key_hex = deriveGrantKey(token).toString('hex');
   const reader = { token_id: id, sub: 'ann', rights: ['admin' as const], grant_key_hex, expires_at_ms: null };
-  await api.request(kmsPutReader, await kms.granted(kmsPutReader, reader), call());
+  await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, reader), call());
   const move = { from: minionContext, to: base, enc: await seal(minionContext, SECRET) };
   await assertRejectsWithCode(reseal([move], { token, sub: 'ann' }), 'forbidden');
 });
@@ -176,6 +177,6 @@ test('a check reports whether each stored value decrypts in its context, without
 
 test('the plaintext appears in neither logs nor audit records', async () => {
   assert.ok(!kms.logLines.join('').includes('hunter2'));
-  const records = (await kms.records()).map((record) => encodeText(zAuditEvent, record)).join('');
+  const records = (await kms.readAuditRecords()).map((record) => encodeText(zAuditEvent, record)).join('');
   assert.ok(!records.includes('hunter2'));
 });

@@ -201,8 +201,12 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
         return Date.parse((data as { expire_time: string }).expire_time);
       }
       const waitUntilHealthy = () =>
-        waitFor('a passed check', async () => !(await health.lines()).includes('root key'), LONG_WAIT);
-      await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.seal([btoa(KEY)])));
+        waitFor(
+          'a passed check',
+          async () => !(await health.fetchProblemText()).includes('root key'),
+          LONG_WAIT,
+        );
+      await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.encrypt([btoa(KEY)])));
       const periodic = await issueToken({ period: '1h' });
       await using _running = await startChecking(
         `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token '${process.execPath}' '${ROOT_KEY_RECIPES_DIR}'/transit.mjs unwrap transit/pillars <wrapped`,
@@ -211,19 +215,19 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
       await waitFor('a renewal', async () => (await fetchExpiry(periodic)) > initialExpiry, LONG_WAIT);
 
       await bao.call('auth/token/revoke', { token: periodic });
-      await health.untilNamed(
+      await health.waitForFinding(
         'root_key',
         /can no longer decrypt its root key.*transit\/decrypt\/pillars answered 403/u,
       );
       await issueToken({ ttl: '30m', explicit_max_ttl: '2h' });
-      await health.untilNamed(
+      await health.waitForFinding(
         'root_key',
         /may lose access to its root key.*token expires at .* periodic token/u,
       );
       await issueToken({ period: '1h' });
       await waitUntilHealthy();
       await bao[Symbol.asyncDispose]();
-      await health.untilNamed('root_key', /can no longer decrypt its root key.*did not answer/u);
+      await health.waitForFinding('root_key', /can no longer decrypt its root key.*did not answer/u);
       assert.ok(!kms.logLines.join().includes(KEY));
     },
   );

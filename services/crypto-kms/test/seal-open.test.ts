@@ -32,8 +32,8 @@ let token: string;
 before(async () => {
   kms = await prepareKms();
   await kms.start();
-  api = await kms.bus.as('pillar-api');
-  merger = await kms.bus.as('pillar-merger');
+  api = await kms.bus.connectAs('pillar-api');
+  merger = await kms.bus.connectAs('pillar-merger');
   token = await issueToken('m1');
 });
 after(() => kms[Symbol.asyncDispose]());
@@ -53,7 +53,7 @@ const buildAad = (context: OpenContext) =>
   });
 
 async function issueToken(master: string): Promise<string> {
-  const request = await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 });
+  const request = await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 3600 });
   return (await api.request(kmsIssueMaster, request, call())).token;
 }
 
@@ -76,7 +76,7 @@ async function open(
 
 /** Returns the successful audit records for this verb, or the failed ones. */
 const listRecords = async (verb: string, failed = false) =>
-  (await kms.records()).filter(
+  (await kms.readAuditRecords()).filter(
     (record) => record.verb === verb && (record.responseStatus?.status === 'Failure') === failed,
   );
 
@@ -209,7 +209,7 @@ describe('reveal', () => {
   test('needs a grant for exactly this pillar, and is audited', async () => {
     const enc = await seal(minionContext, SECRET);
     const before = (await listRecords('reveal')).length;
-    const request = await kms.granted(kmsOpenForApi, { context: minionContext, enc });
+    const request = await kms.withAdminGrant(kmsOpenForApi, { context: minionContext, enc });
     const { value } = await api.request(kmsOpenForApi, request, call());
     assert.ok(valuesEqual(value, SECRET));
     const records = (await listRecords('reveal')).slice(before);
@@ -230,14 +230,14 @@ describe('reveal', () => {
   test('a grant works once, and for nothing else', async () => {
     const enc = await seal(minionContext, SECRET);
     const request = { context: minionContext, enc };
-    const grantedRequest = await kms.granted(kmsOpenForApi, request);
+    const grantedRequest = await kms.withAdminGrant(kmsOpenForApi, request);
     await api.request(kmsOpenForApi, grantedRequest, call());
     await assertRejectsWithCode(api.request(kmsOpenForApi, grantedRequest, call()), 'unauthorized');
     for (const { grant } of [
-      await kms.granted(kmsOpenForApi, { ...request, context: base }),
-      await kms.granted(kmsOpenForApi, { ...request, enc: await seal(minionContext, SECRET) }),
-      await kms.granted(kmsVerifyForApi, request),
-      await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
+      await kms.withAdminGrant(kmsOpenForApi, { ...request, context: base }),
+      await kms.withAdminGrant(kmsOpenForApi, { ...request, enc: await seal(minionContext, SECRET) }),
+      await kms.withAdminGrant(kmsVerifyForApi, request),
+      await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
     ])
       await assertRejectsWithCode(api.request(kmsOpenForApi, { ...request, grant }, call()), 'unauthorized');
     assert.ok((await listRecords('reveal', true)).length >= 5);
@@ -246,7 +246,11 @@ describe('reveal', () => {
   test('verify reports whether a value decrypts, without revealing it', async () => {
     const enc = await seal(minionContext, SECRET);
     const verify = async (context: OpenContext, value: Value) =>
-      api.request(kmsVerifyForApi, await kms.granted(kmsVerifyForApi, { context, enc: value }), call());
+      api.request(
+        kmsVerifyForApi,
+        await kms.withAdminGrant(kmsVerifyForApi, { context, enc: value }),
+        call(),
+      );
     assert.deepEqual({ ...(await verify(minionContext, enc)) }, {});
     await assertRejectsWithCode(verify(base, enc), 'decrypt_failed');
     await assertRejectsWithCode(verify(minionContext, { $enc: null }), 'value_invalid');
@@ -259,7 +263,7 @@ describe('reveal', () => {
     const old: OpenContext = { ...minionContext, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
     const kek = { kid: 'core-kek-v1', key: createSecretKey(KEK_B64, 'base64') };
     const enc = encodeTree(zEnc, sealValue({ active: () => kek }, buildAad(old), SECRET));
-    const request = await kms.granted(kmsOpenForApi, { context: old, enc });
+    const request = await kms.withAdminGrant(kmsOpenForApi, { context: old, enc });
     assert.ok(valuesEqual((await api.request(kmsOpenForApi, request, call())).value, SECRET));
     for (const value of await open([{ context: old, enc }])) assert.ok(valuesEqual(value, SECRET));
     assert.deepEqual(await open([{ context: { ...old, tgt_id: 'a:b' }, enc }]), ['kms_refused']);
@@ -269,6 +273,6 @@ describe('reveal', () => {
 test('the plaintext never appears in logs or audit records', async () => {
   assert.ok(kms.logLines.length > 0);
   assert.ok(!kms.logLines.join('').includes('hunter2'));
-  const records = (await kms.records()).map((record) => encodeText(zAuditEvent, record)).join('');
+  const records = (await kms.readAuditRecords()).map((record) => encodeText(zAuditEvent, record)).join('');
   assert.ok(!records.includes('hunter2') && !records.includes(token));
 });

@@ -32,15 +32,15 @@ describe('without a KEK the service runs', () => {
   test('and fails every encryption and decryption with key_not_configured', async () => {
     await using service = await kms.start({ PILLARS_KEK_B64: undefined });
     assert.equal((await fetch(`${service.url}/readyz`)).status, 200);
-    const api = await kms.bus.as('pillar-api');
-    const merger = await kms.bus.as('pillar-merger');
+    const api = await kms.bus.connectAs('pillar-api');
+    const merger = await kms.bus.connectAs('pillar-merger');
     const sealed = await api.request(kmsSeal, { items: [{ context, value: 1n }] }, call());
     assert.ok(sealed.items[0]?.ok === false);
     assert.equal(sealed.items[0].error.code, 'key_not_configured');
     assert.match(sealed.items[0].error.message, /^PillarEncryptionKeyNotConfigured: /u);
     const { token } = await api.request(
       kmsIssueMaster,
-      await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
+      await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
       call(),
     );
     const opened = await merger.request(
@@ -50,9 +50,9 @@ describe('without a KEK the service runs', () => {
     );
     assert.ok(opened.items[0]?.ok === false);
     assert.equal(opened.items[0].error.code, 'key_not_configured');
-    const openRequest = await kms.granted(kmsOpenForApi, { context, enc: {} });
+    const openRequest = await kms.withAdminGrant(kmsOpenForApi, { context, enc: {} });
     await assertRejectsWithCode(api.request(kmsOpenForApi, openRequest, call()), 'key_not_configured');
-    const verifyRequest = await kms.granted(kmsVerifyForApi, { context, enc: {} });
+    const verifyRequest = await kms.withAdminGrant(kmsVerifyForApi, { context, enc: {} });
     await assertRejectsWithCode(api.request(kmsVerifyForApi, verifyRequest, call()), 'key_not_configured');
   });
 });
@@ -164,7 +164,7 @@ test('readiness depends on the bus but liveness does not, and work resumes when 
   assert.equal(await fetchStatus('/healthz'), 200);
   await kms.bus.nats.restart();
   await waitFor('ready again', async () => (await fetchStatus('/readyz')) === 200);
-  const api = await kms.bus.as('pillar-api');
+  const api = await kms.bus.connectAs('pillar-api');
   const { items } = await waitFor('an answer', () =>
     api.request(kmsSeal, { items: [{ context, value: 1n }] }, call(1000)),
   );

@@ -56,7 +56,7 @@ describe('a stolen pillar-api nkey', () => {
   let heartbeatTimer: NodeJS.Timeout;
   before(async () => {
     kms = await prepareKms();
-    thief = await kms.bus.as('pillar-api');
+    thief = await kms.bus.connectAs('pillar-api');
     // Send heartbeats as pillar-api would, which the attacker can do too.
     const heartbeat = encode(zTaskHeartbeat, { v: 1, count: 1 });
     heartbeatTimer = setInterval(
@@ -102,7 +102,7 @@ describe('a stolen pillar-api nkey', () => {
       expires_at_ms: null,
       ...(reveal_scopes === undefined ? {} : { reveal_scopes }),
     };
-    await thief.request(kmsPutReader, await kms.granted(kmsPutReader, message), call());
+    await thief.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, message), call());
     return token;
   }
 
@@ -183,7 +183,7 @@ describe('a stolen pillar-api nkey', () => {
     ];
     for (const sealed of secrets) assert.equal(await revealWith(token, 'rita', sealed), 'of s');
     const id = token.split('_')[1] ?? '';
-    await thief.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: id }), call());
+    await thief.request(kmsDeleteReader, await kms.withAdminGrant(kmsDeleteReader, { token_id: id }), call());
     for (const sealed of secrets)
       await assertRejectsWithCode(revealWith(token, 'rita', sealed), 'unauthorized');
     // With an admin's token, the attacker can register a reader that outlives that admin.

@@ -34,13 +34,13 @@ describe('a stolen state folder without the root key and the KEK', () => {
   before(async () => {
     kms = await prepareKms();
     await kms.start({ KMS_ROOT_KEY_B64: ROOT_KEY.toString('base64') });
-    const api = await kms.bus.as('pillar-api');
+    const api = await kms.bus.connectAs('pillar-api');
     const { items } = await api.request(kmsSeal, { items: [{ context, value: PLAIN }] }, call());
     assert.ok(items[0]?.ok);
     enc = encodeTree(zEnc, items[0].result);
     // Exercise the keyring and the identity keys too.
     const request = { task: 't1', template: 'deploy' };
-    await api.request(kmsIssueTask, await kms.granted(kmsIssueTask, request), call());
+    await api.request(kmsIssueTask, await kms.withAdminGrant(kmsIssueTask, request), call());
     copy = path.join(kms.dir, 'stolen');
     await cp(kms.stateDir, copy, { recursive: true });
   });
@@ -65,7 +65,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
       .setNotBefore('0s')
       .setExpirationTime('10m')
       .sign(createPrivateKey({ format: 'jwk', key: jwk as never }));
-    const merger = await kms.bus.as('pillar-merger');
+    const merger = await kms.bus.connectAs('pillar-merger');
     const message = { token, master: 'm1', minion_id: 'web', items: [{ context, enc }] };
     const { items } = await merger.request(kmsOpenForMerger, message, call());
     assert.deepEqual(items[0]?.ok && items[0].result, PLAIN);
@@ -85,7 +85,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
       .setIssuedAt()
       .setExpirationTime('30s')
       .sign(Buffer.from(reader.grant_key_hex, 'hex'));
-    const thief = await kms.bus.as('pillar-api');
+    const thief = await kms.bus.connectAs('pillar-api');
     assert.equal((await thief.request(kmsOpenForApi, { grant, context, enc }, call())).value, PLAIN);
   });
 
@@ -119,8 +119,8 @@ describe('a stolen state folder without the root key and the KEK', () => {
       PILLARS_KEK_B64: undefined,
       BOOTSTRAP_TOKEN_FILE: undefined,
     });
-    const thief = await isolatedKms.bus.as('pillar-api');
-    const request = await kms.granted(kmsOpenForApi, { context, enc });
+    const thief = await isolatedKms.bus.connectAs('pillar-api');
+    const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc });
     await assertRejectsWithCode(thief.request(kmsOpenForApi, request, call()), 'key_not_configured');
   });
 });

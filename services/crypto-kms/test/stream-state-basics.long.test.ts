@@ -46,7 +46,7 @@ let bus: Bus;
 let api: Bus;
 beforeEach(async () => {
   kms = await prepareKms({ kmsState: true });
-  [bus, api] = [await kms.bus.as('crypto-kms'), await kms.bus.as('pillar-api')];
+  [bus, api] = [await kms.bus.connectAs('crypto-kms'), await kms.bus.connectAs('pillar-api')];
 });
 afterEach(() => kms[Symbol.asyncDispose]());
 
@@ -81,7 +81,7 @@ async function seal(): Promise<Enc> {
 }
 
 async function assertOpensOnce(enc: Enc): Promise<void> {
-  const request = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
+  const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
   assert.equal((await api.request(kmsOpenForApi, request, call())).value, 'kept');
   await assertRejectsWithCode(api.request(kmsOpenForApi, request, call()), 'unauthorized');
 }
@@ -102,7 +102,7 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   await assert.rejects(start('a', 'folder'), /set KMS_STATE=stream/u);
 
   const replicas = [await start('a', 'stream'), await start('b', 'stream')];
-  await api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name: 'pillars' }), call());
+  await api.request(kmsRotateKey, await kms.withAdminGrant(kmsRotateKey, { name: 'pillars' }), call());
   await waitFor('the new key to seal', async () => (await seal()).$enc.kid === 'pillars-v2');
   const fresh = await seal();
   for (let i = 0; i < 6; i++) for (const enc of [old, fresh]) await assertOpensOnce(enc);
@@ -130,7 +130,7 @@ test('concurrent changes on two hosts create once, remove once and count every a
   assert.equal((await Promise.all(replicas.map((replica) => replica.remove('x')))).filter(Boolean).length, 1);
   await Promise.all(replicas.map((replica) => replica.add('n', 2)));
   await a.refresh();
-  assert.equal(a.total('n'), 8);
+  assert.equal(a.readCounter('n'), 8);
   assert.equal((await readSnapshots()).length, 1);
 });
 
@@ -145,7 +145,7 @@ test('a revocation and a one-time token take effect on the other host immediatel
     await openPendingEnrollments(a, Date.now),
     await openPendingEnrollments(b, Date.now),
   ];
-  const { token } = await issuer.make({ kind: 'master', master: 'm1' }, id, 60);
+  const { token } = await issuer.create({ kind: 'master', master: 'm1' }, id, 60);
   assert.equal((await redeemer.use(token)).sid, id);
   await assertRejectsWithCode(issuer.use(token), 'unauthorized');
 });
@@ -218,5 +218,5 @@ test('the state can approach its size limit but not exceed it', async () => {
   await a.create('large', zText, noise(0.9));
   for (let i = 0; i < 3; i++) await a.add('n', 1);
   await assertRejectsWithCode(a.create('more', zText, noise(0.2)), 'too_large');
-  assert.equal((await openStreamState(buildHostOptions('a'))).total('n'), 3);
+  assert.equal((await openStreamState(buildHostOptions('a'))).readCounter('n'), 3);
 });

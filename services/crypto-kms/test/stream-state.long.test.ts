@@ -16,15 +16,15 @@ test('the state survives the loss of its leader, and is refused without a majori
   const root = toRootKey(createSecretKey(randomBytes(32)));
   const host = async () => ({
     root,
-    bus: await nats.as('crypto-kms'),
+    bus: await nats.connectAs('crypto-kms'),
     dir: dirs.use(await tempDir('kms')).path,
   });
   await moveToStream(await host(), { isNew: true });
   const [a, b] = [await openStreamState(await host()), await openStreamState(await host())];
-  const info = await (await nats.witness()).request(`$JS.API.STREAM.INFO.${KMS_STATE_STREAM}`, '', {
+  const info = await (await nats.connectObserver()).request(`$JS.API.STREAM.INFO.${KMS_STATE_STREAM}`, '', {
     timeout: 10_000,
   });
-  const leader = nats.cluster?.named(info.json<{ cluster: { leader: string } }>().cluster.leader);
+  const leader = nats.cluster?.getServer(info.json<{ cluster: { leader: string } }>().cluster.leader);
   const winners = new Map<string, string>();
   const assertRetryable = (error: ColonnadeError) => assert.ok(error.retryable, error);
   for (let round = 0; winners.size < 12; round++) {

@@ -82,7 +82,7 @@ export async function prepareKms(options: RealBusOptions = {}) {
     KMS_STATE_DIR: path.join(dir.path, 'state'),
     BOOTSTRAP_TOKEN_FILE: bootstrapFile,
     NATS_URL: bus.nats.url,
-    NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
+    NATS_NKEY_SEED: bus.getNkeySeed('crypto-kms'),
     OPS_PORT: '0',
   };
   const logLines: string[] = [];
@@ -95,15 +95,17 @@ export async function prepareKms(options: RealBusOptions = {}) {
     bus,
     admin,
     /** Adds a grant from the bootstrap admin to a request. */
-    granted: <Req extends z.ZodType>(endpoint: GrantedEndpoint<Req>, message: RequestWithoutGrant<Req>) =>
-      withGrant({ token: admin.token, sub: BOOTSTRAP_SUB }, endpoint, message),
+    withAdminGrant: <Req extends z.ZodType>(
+      endpoint: GrantedEndpoint<Req>,
+      message: RequestWithoutGrant<Req>,
+    ) => withGrant({ token: admin.token, sub: BOOTSTRAP_SUB }, endpoint, message),
     env,
     dir: dir.path,
     stateDir: env.KMS_STATE_DIR,
     logLines,
     /** Returns all audit records stored so far. Records for `seal` and `open` may arrive after their replies. */
-    async records(): Promise<AuditEvent[]> {
-      const observer = await bus.witness();
+    async readAuditRecords(): Promise<AuditEvent[]> {
+      const observer = await bus.connectObserver();
       const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       const { messages } = info.json<{ state: { messages: number } }>().state;
       const records: AuditEvent[] = [];

@@ -44,8 +44,8 @@ let heartbeatTimer: NodeJS.Timeout | undefined;
 
 before(async () => {
   kms = await prepareKms();
-  api = await kms.bus.as('pillar-api');
-  merger = await kms.bus.as('pillar-merger');
+  api = await kms.bus.connectAs('pillar-api');
+  merger = await kms.bus.connectAs('pillar-merger');
   startHeartbeats();
   await kms.start({
     KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
@@ -95,7 +95,7 @@ const waitUntilTaskKnown = (token: string, item: { context: OpenContext; enc: Va
     return !(reply instanceof Error);
   });
 async function createEnrollment(workload: Workload, sid: string = randomUUID()) {
-  const request = await kms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+  const request = await kms.withAdminGrant(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
   return api.request(kmsCreateEnrollment, request, call());
 }
 
@@ -132,7 +132,7 @@ describe('a task', () => {
     await waitUntilTaskKnown(taskToken, await seal(taskTarget(taskRef.task), 'own'));
     const { permit } = await api.request(
       kmsPermitDelivery,
-      await kms.granted(kmsPermitDelivery, taskRef),
+      await kms.withAdminGrant(kmsPermitDelivery, taskRef),
       call(),
     );
     const enrollment = await createEnrollment({ kind: 'master', master: 'm1' });
@@ -188,7 +188,7 @@ describe('a task', () => {
       api.request(kmsIssueTask, { grant: 'x', task: 't1', template: 'deploy' }, call()),
       'unauthorized',
     );
-    const request = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
+    const request = await kms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
     await assertRejectsWithCode(
       api.request(kmsIssueTask, { ...request, task: 't2' }, call()),
       'unauthorized',
@@ -224,7 +224,7 @@ describe('a master', () => {
       (await open(minion, [ownSecret, base, foreignSecret])).items.map((item) => item.ok),
       [true, false, false],
     );
-    await api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti: sid }), call());
+    await api.request(kmsRevokeIdentity, await kms.withAdminGrant(kmsRevokeIdentity, { jti: sid }), call());
     for (const revokedToken of [token, minion])
       await assertRejectsWithCode(open(revokedToken, [ownSecret]), 'unauthorized');
     await assertRejectsWithCode(merge('m1'), 'unauthorized');
@@ -246,8 +246,8 @@ describe('a master', () => {
 test('explains that identities are unavailable without a root key', async () => {
   await using isolatedKms = await prepareKms();
   await isolatedKms.start();
-  const bus = await isolatedKms.bus.as('pillar-api');
-  const request = await isolatedKms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
+  const bus = await isolatedKms.bus.connectAs('pillar-api');
+  const request = await isolatedKms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
   await assertRejectsWithCode(bus.request(kmsIssueTask, request, call()), 'key_not_configured');
 });
 
@@ -258,10 +258,10 @@ test('rotates the key by age, publishes it before it signs, and keeps accepting 
     KMS_KEY_PREPUBLISH_S: '4',
     KMS_IDENTITY_KEY_MAX_AGE_S: '1',
   });
-  const bus = await isolatedKms.bus.as('pillar-api');
+  const bus = await isolatedKms.bus.connectAs('pillar-api');
   const workload = { kind: 'master', master: 'm1' } as const;
   const sid = randomUUID();
-  const request = await isolatedKms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+  const request = await isolatedKms.withAdminGrant(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
   const enrollment = await bus.request(kmsCreateEnrollment, request, call());
   const { token: first } = await bus.request(kmsEnroll, { token: enrollment.token }, call());
   const renew = async () => (await bus.request(kmsRenewWorkload, { token: first }, call())).token;
@@ -290,11 +290,11 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
   await using isolatedKms = await prepareKms();
   const env = { KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
   await isolatedKms.start(env);
-  const bus = await isolatedKms.bus.as('pillar-api');
+  const bus = await isolatedKms.bus.connectAs('pillar-api');
   const workload = { kind: 'master', master: 'm1' } as const;
   const enroll = async () => {
     const sid = randomUUID();
-    const request = await isolatedKms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+    const request = await isolatedKms.withAdminGrant(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
     const enrollment = await bus.request(kmsCreateEnrollment, request, call());
     return (await bus.request(kmsEnroll, { token: enrollment.token }, call())).token;
   };
@@ -303,7 +303,11 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
       .token;
   const getKid = (token: string) => decodeProtectedHeader(token).kid;
   const first = await enroll();
-  await bus.request(kmsRotateKey, await isolatedKms.granted(kmsRotateKey, { name: 'identity' }), call());
+  await bus.request(
+    kmsRotateKey,
+    await isolatedKms.withAdminGrant(kmsRotateKey, { name: 'identity' }),
+    call(),
+  );
   const next = await waitFor('the next key to sign', async () => {
     const token = await renew(first);
     return getKid(token) === getKid(first) ? undefined : token;
@@ -312,7 +316,10 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
   const after = await enroll();
   // Start a second replica that isn't notified of the change.
   await isolatedKms.start(env);
-  const minVersionRequest = await isolatedKms.granted(kmsSetMinVersion, { name: 'identity', version: 2 });
+  const minVersionRequest = await isolatedKms.withAdminGrant(kmsSetMinVersion, {
+    name: 'identity',
+    version: 2,
+  });
   await bus.request(kmsSetMinVersion, minVersionRequest, call());
   for (const token of [next, minion])
     await waitFor('both replicas to refuse', async () => {
@@ -335,7 +342,7 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
 });
 
 test('audits workload requests without recording any token', async () => {
-  const text = JSON.stringify(await kms.records(), (_, value) =>
+  const text = JSON.stringify(await kms.readAuditRecords(), (_, value) =>
     typeof value === 'bigint' ? String(value) : value,
   );
   for (const name of ['open', 'renew', 'enrol', 'enrolment.make', 'task.issue'])

@@ -31,7 +31,7 @@ export function leadJob(deps: LeadershipDeps): Job {
     everyMs: 0,
     run: ({ signal }) => runLeaderTerm(deps, signal),
     backoff: { firstMs: 1000 },
-    logFailure: deps.telemetry.leadFailed,
+    logFailure: deps.telemetry.leadershipFailed,
     flow: deps.telemetry.flow('job', 'lead'),
   };
 }
@@ -47,45 +47,58 @@ export type LeaderJobDeps = {
   store: RunStore;
   runner: Runner;
   /** Set if standbys run hooks too. Only the first attempt at a service's event uses it. */
-  shared: { runner: Runner; atOnce(): number } | undefined;
+  shared: { runner: Runner; getConcurrency(): number } | undefined;
   scheduler: GenerationScheduler;
   dateGuard: DateGuard;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
-  noteTouched(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
+  recordTouched(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
   /** Stops the running hooks. A job's own signal only prevents it from starting new ones. */
   stopHooks: AbortSignal;
 };
 
 /** The leader's jobs, which all stop before its store is closed. */
 export function leaderJobs(deps: LeaderJobDeps) {
-  const { config, bus, store, runner, scheduler, telemetry, dateGuard, noteTouched, stopHooks: hooks } = deps;
+  const {
+    config,
+    bus,
+    store,
+    runner,
+    scheduler,
+    telemetry,
+    dateGuard,
+    recordTouched,
+    stopHooks: hooks,
+  } = deps;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, MAX_SPACING_MS);
   /** A NATS consumer runs as one long round, and retries failed batches on its own. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
-    logFailure: telemetry.leadFailed,
+    logFailure: telemetry.leadershipFailed,
   });
-  const runHooks = (source: HookEventSource, executor = { runner, atOnce: () => config.concurrency }): Job =>
+  const runHooks = (
+    source: HookEventSource,
+    executor = { runner, getConcurrency: () => config.concurrency },
+  ): Job =>
     consumerJob((intake) =>
-      consumeEvents(bus, source, executor.runner, executor.atOnce, telemetry, { taking: intake, hooks }),
+      consumeEvents(bus, source, executor.runner, executor.getConcurrency, telemetry, { intake, hooks }),
     );
   return {
     runEstateHooks: runHooks({
       consumer: hooksConsumer,
       check: assertEventMatchesSubject,
       plan: planRun,
-      hooksOf: findHookEventForSubject,
-      noteGone: (minion) =>
-        noteTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
+      findHookEvent: findHookEventForSubject,
+      onMinionRemoved: (minion) =>
+        recordTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
     }),
     runServiceHooks: runHooks(
       {
         consumer: serviceHooksConsumer,
         plan: planExternalRun,
         readFilter: runner.readFilter,
-        noteFailed: ({ id: run }, { subject, seq, payload, trace }) =>
+        onHooksFailed: ({ id: run }, { subject, seq, payload, trace }) =>
           retries.add({ run, subject, seq, payload, trace }, computeEventRetryDelayMs(1)),
       },
       deps.shared,
@@ -93,16 +106,16 @@ export function leaderJobs(deps: LeaderJobDeps) {
     retryEvents: {
       everyMs: 1000,
       run: ({ signal }) =>
-        retryEvents(config, { bus, retries, runner, telemetry, dateGuard }, { taking: signal, hooks }),
+        retryEvents(config, { bus, retries, runner, telemetry, dateGuard }, { intake: signal, hooks }),
       backoff: { firstMs: 1000, maxMs: 10_000 },
       logFailure: telemetry.retriesFailed,
     },
     noteTouches: consumerJob((signal) =>
-      consumeTouches(bus, assertEventMatchesSubject, noteTouched, telemetry, signal, touchSpacingMs),
+      consumeTouches(bus, assertEventMatchesSubject, recordTouched, telemetry, signal, touchSpacingMs),
     ),
     generate: {
       everyMs: SCHEDULER_POLL_MS,
-      run: ({ signal }) => scheduler.generateIfDue({ taking: signal, hooks }),
+      run: ({ signal }) => scheduler.generateIfDue({ intake: signal, hooks }),
       backoff: { firstMs: INITIAL_RETRY_MS },
       logFailure: telemetry.generationsFailed,
     },
@@ -110,7 +123,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
       everyMs: 250,
       run: () => publishGenerationEnd(bus, generations),
       backoff: { firstMs: 10_000 },
-      logFailure: telemetry.generationUnpublished,
+      logFailure: telemetry.generationPublishFailed,
     },
     sendRefreshes: {
       everyMs: 500,

@@ -7,7 +7,7 @@ import { getInventoryFolder } from './inventories.ts';
 import { pruneHistory } from './prune-history.ts';
 import type { RunStore } from './store/run-store.ts';
 
-const noopStore = { forgetBefore() {} };
+const noopStore = { pruneBefore() {} };
 const store = { ...noopStore, generations: noopStore, retries: noopStore } as unknown as RunStore;
 
 test('removes old inventories, and ignores a missing folder or file', async () => {

@@ -18,9 +18,9 @@ export async function pruneHistory(
   if (nowMs === undefined) return;
   const beforeMs = nowMs - config.historyDays * DAY_MS;
   try {
-    store.forgetBefore(beforeMs);
-    store.generations.forgetBefore(beforeMs);
-    store.retries.forgetBefore(beforeMs);
+    store.pruneBefore(beforeMs);
+    store.generations.pruneBefore(beforeMs);
+    store.retries.pruneBefore(beforeMs);
   } finally {
     // The store fails on a full disk, but removing files can still free space.
     await removeBefore(getInventoryFolder(config), beforeMs);

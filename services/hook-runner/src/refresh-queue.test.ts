@@ -13,7 +13,7 @@ import { createTelemetry } from './telemetry.ts';
 test('parsing a list groups minions by master, removes duplicates and counts invalid lines', () => {
   const text =
     '# east/x\neast/web-1\nwest/web-1\neast/schön 2\neast/web-1\n\neast\n/web\nea st/web\neast/\neast/a/b\n';
-  const { byMaster, bad } = parseRefreshList(text);
+  const { byMaster, invalidCount } = parseRefreshList(text);
   assert.deepEqual(
     [...byMaster],
     [
@@ -21,7 +21,7 @@ test('parsing a list groups minions by master, removes duplicates and counts inv
       ['west', ['web-1']],
     ],
   );
-  assert.equal(bad, 5);
+  assert.equal(invalidCount, 5);
 });
 
 describe('the queue', () => {
@@ -54,7 +54,7 @@ describe('the queue', () => {
     const telemetry = createTelemetry(logger, createMetrics('hook-runner'));
     const outcomes: string[] = [];
     const store = {
-      noteRefresh: (list: string, outcome: string) => void outcomes.push(`${list} ${outcome}`),
+      recordRefresh: (list: string, outcome: string) => void outcomes.push(`${list} ${outcome}`),
     };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
     const deps = {

@@ -50,7 +50,7 @@ const DRAFT_SUFFIX = '.new';
 type RefreshDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'refreshKeepMs'>;
   bus: Pick<Bus, 'request'>;
-  store: Pick<GenerationStore, 'noteRefresh'>;
+  store: Pick<GenerationStore, 'recordRefresh'>;
   telemetry: Telemetry;
   dateGuard: DateGuard;
 };
@@ -66,7 +66,7 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
   const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(DRAFT_SUFFIX));
-  deps.telemetry.refreshesWait(names.length);
+  deps.telemetry.setRefreshesPending(names.length);
   const failures: unknown[] = [];
   for (const name of names.sort()) {
     if (signal.aborted) break;
@@ -77,7 +77,7 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
       failures.push(error);
     }
   }
-  deps.telemetry.refreshesWait(failures.length);
+  deps.telemetry.setRefreshesPending(failures.length);
   if (failures.length > 0) throw failures[0];
 }
 
@@ -86,12 +86,12 @@ async function sendList(
   { config, bus, store, telemetry, dateGuard }: RefreshDeps,
 ): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
-  const { byMaster, bad } = parseRefreshList(await readFile(file, 'utf8'));
+  const { byMaster, invalidCount } = parseRefreshList(await readFile(file, 'utf8'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
   const count = names.length;
-  if (bad > 0) telemetry.refreshUnreadable(generation, bad);
+  if (invalidCount > 0) telemetry.refreshUnreadable(generation, invalidCount);
   if ((dateGuard.trustedNowMs() ?? 0) - (await stat(file)).mtimeMs > config.refreshKeepMs) {
-    store.noteRefresh(generation, 'dropped', names);
+    store.recordRefresh(generation, 'dropped', names);
     telemetry.refreshDropped(generation, count);
   } else {
     for (const [master, minions] of byMaster) {
@@ -101,8 +101,8 @@ async function sendList(
       }
     }
     if (count > 0) {
-      store.noteRefresh(generation, 'notified', names);
-      telemetry.refreshTold(generation, byMaster.size, count);
+      store.recordRefresh(generation, 'notified', names);
+      telemetry.refreshSent(generation, byMaster.size, count);
     }
   }
   await rm(file);
@@ -111,7 +111,7 @@ async function sendList(
 /** Parses `master/minion` lines, skipping comments that start with `#`. Invalid lines are counted and ignored. */
 export function parseRefreshList(text: string): {
   byMaster: ReadonlyMap<string, readonly string[]>;
-  bad: number;
+  invalidCount: number;
 } {
   const byMaster = new Map<string, Set<string>>();
   let invalidCount = 0;
@@ -128,6 +128,6 @@ export function parseRefreshList(text: string): {
   }
   return {
     byMaster: new Map([...byMaster].map(([master, minions]) => [master, [...minions]])),
-    bad: invalidCount,
+    invalidCount,
   };
 }

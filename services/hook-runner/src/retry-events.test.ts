@@ -80,7 +80,7 @@ async function startWorld() {
     letters,
     errors,
     /** Advances the clock and lets the job run any retries that are due. */
-    async pass(ms: number) {
+    async advanceClock(ms: number) {
       nowMs += ms;
       job.wake();
       await job.idle();
@@ -97,11 +97,11 @@ async function startWorld() {
     },
     askAgain: () => requeueEvent(store.retries, { seq: 7 }),
     count: () => store.retries.count(),
-    forget: () => store.retries.forgetBefore(nowMs),
+    forget: () => store.retries.pruneBefore(nowMs),
     repair: () => writeFile(path.join(dir, 'up'), ''),
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
     status: () => store.history(1)[0]?.status,
-    isWaiting: () => store.retries.due(1).length > 0,
+    isWaiting: () => store.retries.listDue(1).length > 0,
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
@@ -109,22 +109,22 @@ async function startWorld() {
 test('retries a failed hook with growing delays, and never reruns one that succeeded', async () => {
   await using world = await startWorld();
   assert.equal(await world.out(), '10 20');
-  await world.pass(5000);
+  await world.advanceClock(5000);
   assert.equal(await world.out(), '10 20 20');
   await world.repair();
-  await world.pass(9999);
+  await world.advanceClock(9999);
   assert.equal(await world.out(), '10 20 20');
-  await world.pass(2002);
+  await world.advanceClock(2002);
   assert.equal(await world.out(), '10 20 20 20 30');
   assert.equal(world.status(), 'warning');
-  await world.pass(DAY_MS);
+  await world.advanceClock(DAY_MS);
   assert.equal(world.isWaiting(), false);
   assert.deepEqual(world.letters, []);
 });
 
 test('an event whose hook keeps failing for a day becomes a dead letter without its data', async () => {
   await using world = await startWorld();
-  await world.pass(DAY_MS);
+  await world.advanceClock(DAY_MS);
   const [sent] = world.letters;
   assert.ok(sent);
   assert.deepEqual(
@@ -142,7 +142,7 @@ test('the job still pauses when a full disk prevents it from postponing a retry'
   await using world = await startWorld();
   world.fillDisk();
   world.errors.length = 0;
-  await world.pass(5000);
+  await world.advanceClock(5000);
   assert.equal(world.isWaiting(), true);
   assert.deepEqual(world.errors, ['cannot retry an event whose hooks failed']);
 });
@@ -150,11 +150,11 @@ test('the job still pauses when a full disk prevents it from postponing a retry'
 test('an admin can retry a dead letter that is no longer in the stream, and a new letter reports the success', async () => {
   await using world = await startWorld();
   assert.deepEqual(world.count(), { waiting: 1, given_up: 0 });
-  await world.pass(DAY_MS);
+  await world.advanceClock(DAY_MS);
   assert.deepEqual(world.count(), { waiting: 0, given_up: 1 });
   await world.repair();
   world.askAgain();
-  await world.pass(1);
+  await world.advanceClock(1);
   assert.deepEqual(world.count(), { waiting: 0, given_up: 0 });
   const { seq, subject } = decode(zDeadLetter, world.letters[1]?.payload ?? '');
   assert.deepEqual([seq, subject], [7, 'x']);
@@ -167,9 +167,9 @@ test('an admin can retry a dead letter that is no longer in the stream, and a ne
 
 test('pruning the history removes the copy of a dead letter, but keeps an event that is waiting for a retry', async () => {
   await using world = await startWorld();
-  await world.pass(1);
+  await world.advanceClock(1);
   world.forget();
-  await world.pass(DAY_MS);
+  await world.advanceClock(DAY_MS);
   assert.equal(world.letters.length, 1);
   world.forget();
   assert.throws(world.askAgain, { code: 'not_found' });

@@ -49,11 +49,11 @@ export function computeEventRetryDelayMs(tries: number): number {
 export async function retryEvents(
   config: Pick<HookRunnerConfig, 'concurrency' | 'retryMs'>,
   deps: Deps,
-  stop: { taking: AbortSignal; hooks: AbortSignal },
+  stop: { intake: AbortSignal; hooks: AbortSignal },
 ): Promise<NextRound> {
-  const due = deps.retries.due(config.concurrency);
+  const due = deps.retries.listDue(config.concurrency);
   await forEachConcurrently(due, config.concurrency, async (waitingEvent) => {
-    if (!stop.taking.aborted) await retryEvent(waitingEvent, config.retryMs, deps, stop.hooks);
+    if (!stop.intake.aborted) await retryEvent(waitingEvent, config.retryMs, deps, stop.hooks);
   });
   return due.length > 0 ? 'more' : undefined;
 }
@@ -80,7 +80,7 @@ export function requeueEvent(
   const { subject, payload } = stored;
   const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
   retries.add({ run, subject, seq, payload }, 0);
-  retries.noteAsked(run);
+  retries.requestRetry(run);
 }
 
 async function retryEvent(

@@ -40,9 +40,9 @@ export type Runner = {
   /** Returns a filter for the NATS subjects that some hook wants. If the folder cannot be listed, all pass. */
   readFilter(): Promise<(subject: string) => boolean>;
   /** Looks up a finished run, however old it is. */
-  ended(id: string): RunRecord | undefined;
+  findFinished(id: string): RunRecord | undefined;
   /** Resolves once all runs so far have been copied to where other hosts can read them. */
-  copied(): Promise<void>;
+  waitUntilCopied(): Promise<void>;
 };
 
 /** @param dispatcher spreads the hooks over standbys */
@@ -53,8 +53,8 @@ export function createRunner(
 ): Runner {
   const { store, telemetry, auditor, env } = deps;
   return {
-    ended: store.ended,
-    copied: store.copied,
+    findFinished: store.findFinished,
+    waitUntilCopied: store.waitUntilCopied,
     hasHooks: (event) =>
       listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes).then(
         ({ hooks }) => hooks.length > 0,
@@ -64,27 +64,27 @@ export function createRunner(
       listHooks(path.join(config.hooksDir, 'external-event'), config.ignoredSuffixes).then(
         ({ hooks }) =>
           (subject: string) =>
-            hooks.some(({ stated }) => wantsEvent(stated, parseEventSubject(subject))),
+            hooks.some(({ declared }) => wantsEvent(declared, parseEventSubject(subject))),
         () => () => true,
       ),
     async run(planned, unknownStops, signal) {
       const { id, event, subject, eventId } = planned;
       const recorded = { id, event, subject, eventId };
       const inventory = await writeRejectedInventory(config, planned);
-      using listener = telemetry.watchOf(event, id);
+      using listener = telemetry.createRunListener(event, id);
       const result = await runHooks(
         {
           folder: path.join(config.hooksDir, event),
           timeouts: HOOK_EVENTS[event].timeouts,
           parameters: { ...planned.parameters, ...inventory, ...buildFolderParameters(config, planned) },
-          ownEnv: env,
+          runnerEnv: env,
           allowedEnv: config.allowedEnv,
           ignoredSuffixes: config.ignoredSuffixes,
           graceMs: config.graceMs,
           captureBytes: config.outputBytes,
           unknownStops,
           isRetry: planned.isRetry === true,
-          place: dispatcher && ((hook) => dispatcher.place(id, hook)),
+          reserveSlot: dispatcher && ((hook) => dispatcher.reserveSlot(id, hook)),
         },
         listener,
         store.ledger(recorded),
@@ -98,7 +98,7 @@ export function createRunner(
       const { status, notRun, fault } = result;
       const isEmpty = result.results.length === 0 && fault === undefined;
       if (!isEmpty) store.end(recorded, { status, notRun, fault: fault?.message });
-      telemetry.ran(event, id, subject, result);
+      telemetry.runEnded(event, id, subject, result);
       return result;
     },
   };

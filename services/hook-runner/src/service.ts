@@ -58,15 +58,15 @@ export async function createHookRunner(
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
   await prepareHookFolders(config.hooksDir).then(
-    (created) => created.length > 0 && telemetry.foldersMade(created),
+    (created) => created.length > 0 && telemetry.foldersCreated(created),
     (error) => telemetry.foldersFailed(error),
   );
   for (const hook of await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes))
-    telemetry.misplaced(hook);
+    telemetry.hookMisplaced(hook);
 
   const intake = new AbortController();
   const hooks = new AbortController();
-  const stop = { taking: intake.signal, hooks: hooks.signal };
+  const stop = { intake: intake.signal, hooks: hooks.signal };
   const dateGuard = resources.use(await startDateGuard(createFolderDateStore(config.stateDir), logger));
   const readRunnerVitals = withReadiness(health, createRunnerVitals(config));
   const readVitals: ReadVitals = async (...role) => ({
@@ -96,15 +96,8 @@ export async function createHookRunner(
   };
   const workerResources = new AsyncDisposableStack();
   if (config.onStandbys) {
-    const canAssist = () => !isLeading && !stop.taking.aborted && !fitness.standsDown();
-    const worker = openStandbyWorker({
-      config,
-      bus,
-      telemetry,
-      env,
-      mayAssist: canAssist,
-      stopHooks: stop.hooks,
-    });
+    const canAssist = () => !isLeading && !stop.intake.aborted && !fitness.isStandingDown();
+    const worker = openStandbyWorker({ config, bus, telemetry, env, canAssist, stopHooks: stop.hooks });
     workerResources.adopt(startJob(offerJob(workerResources.use(worker), telemetry)), (job) => job.stop());
   }
   const readStandbyVitals = () => readVitals('standby', canLead);
@@ -119,7 +112,7 @@ export async function createHookRunner(
       fitness,
       dateGuard,
       readStandbyVitals,
-      noteCanLead: setCanLead,
+      setCanLead,
       stopHooks: stop.hooks,
       work,
     }),
@@ -146,18 +139,18 @@ type LeaderDeps = RunnerDeps &
     readVitals: ReadVitals;
     term: string | undefined;
   };
-type StopSignals = { taking: AbortSignal; hooks: AbortSignal };
+type StopSignals = { intake: AbortSignal; hooks: AbortSignal };
 
 /**
  * A process that loses leadership stops its hooks immediately, because the next leader may start its own. One that
  * stands down keeps the lease until they have finished.
  */
 function combineStopSignals(
-  { taking, hooks }: StopSignals,
+  { intake, hooks }: StopSignals,
   lost: AbortSignal,
   standDown: AbortSignal,
 ): StopSignals {
-  return { taking: AbortSignal.any([taking, lost, standDown]), hooks: AbortSignal.any([hooks, lost]) };
+  return { intake: AbortSignal.any([intake, lost, standDown]), hooks: AbortSignal.any([hooks, lost]) };
 }
 
 /** Does the leader's work until the process is told to stop or loses leadership. */
@@ -176,7 +169,7 @@ async function runAsLeader(
       : undefined;
   const shared = dispatcher && {
     runner: createRunner(config, deps, dispatcher),
-    atOnce: dispatcher.capacity,
+    getConcurrency: dispatcher.capacity,
   };
   const running = new Set<RunningGeneration>();
   const scheduler = createScheduler(config, {
@@ -187,9 +180,9 @@ async function runAsLeader(
     running,
     dateGuard,
   });
-  const recordTouched: LeaderJobDeps['noteTouched'] = (touched, options = {}) => {
+  const recordTouched: LeaderJobDeps['recordTouched'] = (touched, options = {}) => {
     generations.touch(touched, options);
-    scheduler.noteChange();
+    scheduler.recordChange();
     jobs.generate.wake();
   };
   await using jobs = startJobs(
@@ -202,13 +195,13 @@ async function runAsLeader(
       scheduler,
       dateGuard,
       telemetry,
-      noteTouched: recordTouched,
+      recordTouched,
       stopHooks: stop.hooks,
     }),
     telemetry,
   );
   // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.
-  using _stopping = addAbortListener(stop.taking, () => void jobs[Symbol.asyncDispose]());
+  using _stopping = addAbortListener(stop.intake, () => void jobs[Symbol.asyncDispose]());
   const routes = [
     createRoute(hooksRun, createRunHandler(runner, stop.hooks, randomUUID)),
     createRoute(hooksGenerate, async ({ all }, { user = 'a user' }) => {
@@ -221,7 +214,7 @@ async function runAsLeader(
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
   await using _served = await serve(bus, routes, deps);
-  await waitForAbort(stop.taking);
+  await waitForAbort(stop.intake);
   // Keep serving requests until the last hook has finished.
   await jobs[Symbol.asyncDispose]();
 }
@@ -237,7 +230,7 @@ function serve(
     failed_events: store.retries.count(),
   });
   return bus.serve(
-    { name: 'hook-runner', version: VERSION, description, readVitals, onHandled: telemetry.handled },
+    { name: 'hook-runner', version: VERSION, description, readVitals, onHandled: telemetry.requestHandled },
     routes.map((leaderRoute) => onlyWhileLeading(leaderRoute, isHeld)),
   );
 }

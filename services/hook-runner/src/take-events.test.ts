@@ -65,8 +65,8 @@ function startBatch(sent: readonly SentEvent[], onMinionRemoved: (minion: Minion
   const release = Promise.withResolvers<void>();
   const { bus, kinds } = fakeBus(sent);
   const runner: Runner = {
-    ended: () => undefined,
-    copied: async () => {},
+    findFinished: () => undefined,
+    waitUntilCopied: async () => {},
     readFilter: () => assert.fail(),
     hasHooks: async () => true,
     async run() {
@@ -74,8 +74,8 @@ function startBatch(sent: readonly SentEvent[], onMinionRemoved: (minion: Minion
       return { status: 'ok', results: [], notRun: [], fault: undefined };
     },
   };
-  const source = { consumer: hooksConsumer, plan: planRun, noteGone: onMinionRemoved };
-  void consumeEvents(bus, source, runner, () => 2, telemetry, { taking: never, hooks: never });
+  const source = { consumer: hooksConsumer, plan: planRun, onMinionRemoved };
+  void consumeEvents(bus, source, runner, () => 2, telemetry, { intake: never, hooks: never });
   return async () => {
     release.resolve();
     return await kinds();
@@ -120,26 +120,26 @@ test('events without hooks list their folder once and run nothing, but still mar
   const { bus, kinds } = fakeBus([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];
   const runner: Runner = {
-    ended: () => undefined,
+    findFinished: () => undefined,
     readFilter: () => assert.fail(),
     hasHooks: async (event) => listed.push(event) === 0,
-    copied: () => assert.fail(),
+    waitUntilCopied: () => assert.fail(),
     run: () => assert.fail(),
   };
   const onMinionRemoved = (minion: MinionName) => gone.push(minion);
   const source = {
     consumer: hooksConsumer,
     plan: planRun,
-    hooksOf: findHookEventForSubject,
-    noteGone: onMinionRemoved,
+    findHookEvent: findHookEventForSubject,
+    onMinionRemoved,
   };
   await consumeEvents(
     bus,
     source,
     runner,
     () => 2,
-    { ...telemetry, unreadable: () => assert.fail() },
-    { taking: never, hooks: never },
+    { ...telemetry, eventUnreadable: () => assert.fail() },
+    { intake: never, hooks: never },
   );
   assert.deepEqual(await kinds(), ['done', 'done', 'done']);
   assert.deepEqual([listed, gone], [['pillar-changed', 'node-post-deletion'], [east('gone')]]);

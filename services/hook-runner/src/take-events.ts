@@ -33,21 +33,21 @@ export type HookEventSource = {
    * Returns the hook folder for a subject, if the subject alone determines it. If that folder has no hooks, the message
    * is acknowledged without being parsed.
    */
-  hooksOf?: (subject: string) => HookEventName | undefined;
+  findHookEvent?: (subject: string) => HookEventName | undefined;
   /** Called once the hooks for a minion's deletion have finished. */
-  noteGone?: (minion: MinionName) => void;
+  onMinionRemoved?: (minion: MinionName) => void;
   /** Called on every delivery of an event whose hooks failed. The event is then acknowledged. */
-  noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
+  onHooksFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
-type Deps = { from: HookEventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
+type Deps = { source: HookEventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
 
 type ParsedDelivery = {
   delivery: Delivery;
   /** Undefined if the message cannot be parsed. */
   event: CloudEvent | undefined;
   /** Why the message is rejected: it is unreadable, or its publisher is not allowed to send it. */
-  fault: unknown;
+  rejection: unknown;
 };
 
 const WAIT_MS = 5000;
@@ -67,17 +67,17 @@ export function consumeEvents(
   runner: Runner,
   getConcurrency: () => number,
   telemetry: Telemetry,
-  stop: { taking: AbortSignal; hooks: AbortSignal },
+  stop: { intake: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
   let spacingMs = 0;
   const plan = async (batch: readonly Delivery[]): Promise<MessageTask[]> => {
-    const tasks = await planBatch(batch, { from: source, runner, telemetry, signal: stop.hooks });
+    const tasks = await planBatch(batch, { source, runner, telemetry, signal: stop.hooks });
     if (tasks.some(({ ordered }) => ordered !== undefined)) spacingMs = 0;
     else spacingMs = batch.length >= FLOOD_BATCH_SIZE ? FLOOD_SPACING_MS : IDLE_SPACING_MS;
     return tasks;
   };
-  const options = { plan, atOnce: getConcurrency, spacingMs: () => spacingMs, onFailure: telemetry.failed };
-  return bus.consumeWindow(source.consumer, options, stop.taking);
+  const options = { plan, getConcurrency, spacingMs: () => spacingMs, onFailure: telemetry.eventFailed };
+  return bus.consumeWindow(source.consumer, options, stop.intake);
 }
 
 /** Parses and checks a message without throwing. */
@@ -86,31 +86,31 @@ function readDelivery(delivery: Delivery, check: HookEventSource['check']): Pars
   try {
     event = decode(zServiceEvent, delivery.payload);
     check?.(event, delivery.subject);
-    return { delivery, event, fault: undefined };
+    return { delivery, event, rejection: undefined };
   } catch (error) {
-    return { delivery, event, fault: error };
+    return { delivery, event, rejection: error };
   }
 }
 
 /** Plans a task for each message, listing each hook folder only once. */
 async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<MessageTask[]> {
-  const { from, runner, telemetry } = deps;
-  const isWanted = await from.readFilter?.();
+  const { source, runner, telemetry } = deps;
+  const isWanted = await source.readFilter?.();
   const hasHooks = new Map<HookEventName, boolean>();
   const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
     if (isWanted !== undefined) return false;
     if (!hasHooks.has(event)) hasHooks.set(event, await runner.hasHooks(event));
     if (hasHooks.get(event)) return false;
     telemetry.hadNoHooks(event);
-    telemetry.taken('no hooks');
+    telemetry.eventConsumed('no hooks');
     return true;
   };
   const planTask = async (delivery: Delivery): Promise<MessageTask> => {
     if (isWanted?.(delivery.subject) === false) {
-      telemetry.taken('no hooks');
+      telemetry.eventConsumed('no hooks');
       return {};
     }
-    const hookEvent = from.hooksOf?.(delivery.subject);
+    const hookEvent = source.findHookEvent?.(delivery.subject);
     if (hookEvent !== undefined && (await passesWithoutHooks(hookEvent))) return {};
     const { event, planned } = planDelivery(delivery, deps) ?? {};
     if (event === undefined) return {};
@@ -119,10 +119,10 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
       planned === undefined ||
       (planned.inventory === undefined && (await passesWithoutHooks(planned.event)))
     )
-      return { finish: async () => notifyMinionRemoved(event, from) };
+      return { finish: async () => notifyMinionRemoved(event, source) };
     return {
       ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, deps) },
-      finish: () => runner.copied().then(() => notifyMinionRemoved(event, from)),
+      finish: () => runner.waitUntilCopied().then(() => notifyMinionRemoved(event, source)),
     };
   };
   return await Array.fromAsync(batch, planTask);
@@ -134,33 +134,33 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
  */
 function notifyMinionRemoved(event: CloudEvent, source: HookEventSource): void {
   const removed = findRemovedMinion(event);
-  if (removed !== undefined) source.noteGone?.({ master: removed.master, id: removed.id });
+  if (removed !== undefined) source.onMinionRemoved?.({ master: removed.master, id: removed.id });
 }
 
 /** Retrying cannot fix an unreadable event, so it is skipped and an error is logged. */
 function planDelivery(
   delivery: Delivery,
-  { from, telemetry }: Deps,
+  { source, telemetry }: Deps,
 ): { event: CloudEvent; planned: PlannedRun | undefined } | undefined {
-  const { event, fault } = readDelivery(delivery, from.check);
+  const { event, rejection } = readDelivery(delivery, source.check);
   try {
-    if (event === undefined || fault !== undefined) throw fault;
-    return { event, planned: from.plan(event, delivery.payload) };
+    if (event === undefined || rejection !== undefined) throw rejection;
+    return { event, planned: source.plan(event, delivery.payload) };
   } catch (error) {
-    telemetry.unreadable(delivery.seq, error);
+    telemetry.eventUnreadable(delivery.seq, error);
     return undefined;
   }
 }
 
 async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Promise<void> {
-  const { from, runner, telemetry, signal } = deps;
-  const finishedRun = runner.ended(planned.id);
+  const { source, runner, telemetry, signal } = deps;
+  const finishedRun = runner.findFinished(planned.id);
   const span = { kind: 'consumer', traceparent: undefined, ...delivery.trace } as const;
   const result =
     finishedRun ?? (await withSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
-  if (result.status === 'error') from.noteFailed?.(planned, delivery);
-  if (finishedRun !== undefined) telemetry.taken('known');
-  else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
+  if (result.status === 'error') source.onHooksFailed?.(planned, delivery);
+  if (finishedRun !== undefined) telemetry.eventConsumed('known');
+  else telemetry.eventConsumed(result.results.length === 0 ? 'no hooks' : 'run');
 }
 
 /**
@@ -173,7 +173,7 @@ export function consumeTouches(
   bus: Pick<Bus, 'consume'>,
   check: HookEventSource['check'],
   recordTouched: (touched: readonly Touch[]) => void,
-  telemetry: Pick<Telemetry, 'failed'>,
+  telemetry: Pick<Telemetry, 'eventFailed'>,
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
@@ -206,7 +206,7 @@ export function consumeTouches(
         const verdict = await recordBatch(batch.map((delivery) => readDelivery(delivery, check)));
         return batch.map(() => verdict);
       },
-      onFailure: telemetry.failed,
+      onFailure: telemetry.eventFailed,
     },
     signal,
   );
@@ -216,9 +216,9 @@ export function consumeTouches(
  * Returns the minions that an event touches: none if its publisher was not allowed to send it, and all if it is
  * unreadable.
  */
-function listTouches({ event, fault }: ParsedDelivery): readonly Touch[] {
+function listTouches({ event, rejection }: ParsedDelivery): readonly Touch[] {
   if (event === undefined) return ALL_MINIONS;
-  return fault === undefined
+  return rejection === undefined
     ? listTouchedByEvent(event).map((touched) => ({ ...touched, cause: describeChangeCause(event) }))
     : [];
 }

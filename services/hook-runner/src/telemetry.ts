@@ -44,11 +44,11 @@ function createHookTelemetry(logger: Logger, metrics: Metrics) {
   const countOverdue = (name: string, change: 1 | -1) => {
     const count = (overdue.get(name) ?? 0) + change;
     overdue.set(name, count);
-    metrics.flow('hook', name).waiting(count);
+    metrics.flow('hook', name).setQueueLength(count);
   };
   return {
     /** Returns the callbacks that log and measure one run. Dispose of them when the run has ended. */
-    watchOf(event: HookEventName, run: string): RunListener & Disposable {
+    createRunListener(event: HookEventName, run: string): RunListener & Disposable {
       const logFields = (hook: string) => ({ event, hook, run });
       let slowHook: string | undefined;
       const endWait = () => {
@@ -61,7 +61,7 @@ function createHookTelemetry(logger: Logger, metrics: Metrics) {
           for (const { name, why } of ignored)
             logger.debug({ ...logFields(name), why }, 'ignoring a file that is not a hook');
         },
-        onHeadFault: (hook, fault) =>
+        onHeaderProblem: (hook, fault) =>
           logger.warn({ ...logFields(hook), fault }, 'hook has an invalid header'),
         onUnsafe: (hook, reason) => logger.warn({ ...logFields(hook), why: reason }, 'hook is unsafe'),
         onLine: (hook, stream, line) => logger.info({ ...logFields(hook), stream, line }, 'hook output'),
@@ -81,7 +81,7 @@ function createHookTelemetry(logger: Logger, metrics: Metrics) {
       };
     },
     hadNoHooks: (event: HookEventName) => runs.inc({ event, status: 'ok' }),
-    ran(event: HookEventName, run: string, subject: string, result: RunResult) {
+    runEnded(event: HookEventName, run: string, subject: string, result: RunResult) {
       runs.inc({ event, status: result.status });
       if (result.results.length === 0 && result.fault === undefined) return;
       const { status, notRun, fault } = result;
@@ -126,8 +126,8 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
-    changesWait: (isWaiting: boolean) => flow.waiting(Number(isWaiting)),
-    generationBegan: (
+    setChangesPending: (isWaiting: boolean) => flow.setQueueLength(Number(isWaiting)),
+    generationStarted: (
       generation: string,
       touched: number,
       causes: readonly string[],
@@ -136,16 +136,16 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
     generationPlanned: (generation: string, nodes: number) =>
       general.info({ generation, nodes }, 'Touched nodes will be compiled'),
     /** When `uncompared` is 0, `nodesSoFar` is the total for the generation. */
-    generationWrites: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
+    writingPolicies: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
       general.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
-    minionsUnreported: (generation: string, err: unknown) =>
+    minionReportFailed: (generation: string, err: unknown) =>
       general.warn({ generation, err }, "Cannot report the minions' states; pillar-api will ask for them"),
-    generationUnpublished: (err: unknown) =>
+    generationPublishFailed: (err: unknown) =>
       general.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });
-      flow.recovered();
+      flow.recordRecovery();
       minions.inc({ outcome: 'updated' }, updated.length);
       minions.inc({ outcome: 'failed' }, failed.length);
       for (const [step, ms] of times.steps) {
@@ -170,19 +170,23 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
         { minions: minions.slice(0, MAX_LOGGED_ITEMS), count: minions.length },
         'policies on disk differ from the database; regenerating them',
       ),
-    generationWaits: (generation: string, { atMostMs, failures }: GenerationBackoff) =>
+    generationRetryScheduled: (generation: string, { atMostMs, failures }: GenerationBackoff) =>
       general.warn(
         { generation, failures, ms: Math.round(atMostMs) },
         'Policy generation will be retried after a delay',
       ),
-    minionsWait: (generation: string, retries: readonly MinionRetry[]) =>
+    minionRetriesScheduled: (generation: string, retries: readonly MinionRetry[]) =>
       general.info(
-        { generation, minions: retries.length, ms: Math.round(Math.min(...retries.map(({ inMs }) => inMs))) },
+        {
+          generation,
+          minions: retries.length,
+          ms: Math.round(Math.min(...retries.map(({ delayMs }) => delayMs))),
+        },
         'failed minions will be retried after a delay',
       ),
-    generationBroken(generation: string, error: unknown) {
+    generationInterrupted(generation: string, error: unknown) {
       generations.inc({ status: 'broken' });
-      flow.failed(error, BROKEN_RETRY_MS);
+      flow.recordFailure(error, BROKEN_RETRY_MS);
       general.error({ generation, err: error }, 'Policy generation was interrupted and will be retried');
     },
     generationsFailed: (error: unknown) =>
@@ -196,7 +200,7 @@ function createStandbyTelemetry(logger: Logger) {
     if (logLimiter.take(message).allowed) logger.warn(fields, message);
   };
   return {
-    standbyOffers: (standby: string, slots: number) =>
+    standbyOffered: (standby: string, slots: number) =>
       logger.info({ standby, slots }, 'a standby offers to run hooks'),
     hookDiffers: (hook: string) =>
       warn(
@@ -225,24 +229,24 @@ function createServiceTelemetry(logger: Logger, metrics: Metrics) {
   ]);
   const shortenedLogLimiter = createRateLimiter({ burst: 1, perMinute: 1 });
   return {
-    leads(file: string) {
+    becameLeader(file: string) {
       leaderGauge.set(1);
       logger.info({ file }, 'this runner is the leader');
     },
-    leadEnded() {
+    leadershipEnded() {
       leaderGauge.set(0);
       // These queues now belong to the next leader.
-      for (const name of ['generations', 'refreshes'] as const) metrics.flow(name).waiting(0);
+      for (const name of ['generations', 'refreshes'] as const) metrics.flow(name).setQueueLength(0);
     },
-    standsBy(file: string) {
+    waitingForLock(file: string) {
       leaderGauge.set(0);
       logger.info({ file }, 'another runner is the leader');
     },
-    follows(host: string) {
+    followingLeader(host: string) {
       leaderGauge.set(0);
       logger.info({ leader: host }, 'standing by for a runner with another state folder');
     },
-    leadLost(file: string, isLeaseLost: boolean) {
+    leadershipLost(file: string, isLeaseLost: boolean) {
       leaderGauge.set(0);
       const reason = isLeaseLost
         ? 'the lease in NATS could not be renewed'
@@ -268,23 +272,25 @@ function createServiceTelemetry(logger: Logger, metrics: Metrics) {
         { minion, err: error },
         "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner",
       ),
-    leadFailed: (error: unknown) => logger.error({ err: error }, 'cannot become the leader; trying again'),
+    leadershipFailed: (error: unknown) =>
+      logger.error({ err: error }, 'cannot become the leader; trying again'),
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'cannot copy the history; trying again'),
-    orphanEnded: (pid: number) => logger.warn({ pid }, 'terminated a hook left behind by an earlier runner'),
-    foldersMade: (folders: readonly string[]) => logger.info({ made: folders }, 'created hook folders'),
-    misplaced: (hook: { file: string; meant: string }) =>
+    orphanTerminated: (pid: number) =>
+      logger.warn({ pid }, 'terminated a hook left behind by an earlier runner'),
+    foldersCreated: (folders: readonly string[]) => logger.info({ made: folders }, 'created hook folders'),
+    hookMisplaced: (hook: { file: string; meant: string }) =>
       logger.warn(hook, 'hook never runs, because its folder is not named after an event'),
     foldersFailed: (error: unknown) => logger.warn({ err: error }, 'cannot create the hook folders'),
-    taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => eventsTotal.inc({ outcome }, count),
-    unreadable(seq: number, error: unknown) {
+    eventConsumed: (outcome: 'run' | 'known' | 'no hooks', count = 1) => eventsTotal.inc({ outcome }, count),
+    eventUnreadable(seq: number, error: unknown) {
       eventsTotal.inc({ outcome: 'unreadable' });
       metrics
         .flow('reader', 'hook-runner')
-        .dropped(1, `the event ${seq} is unreadable, so its hooks did not run`);
+        .recordDrops(1, `the event ${seq} is unreadable, so its hooks did not run`);
       logger.error({ seq, err: error }, 'skipping an unreadable event');
     },
-    failed(error: ColonnadeError, attempt: number) {
+    eventFailed(error: ColonnadeError, attempt: number) {
       failures.inc({ code: error.code });
       logger.error({ code: error.code, attempt, err: error }, 'event failed and will be retried');
     },
@@ -292,20 +298,21 @@ function createServiceTelemetry(logger: Logger, metrics: Metrics) {
       logger.error({ run, tries }, "an event's hooks kept failing, so it is now a dead letter"),
     retriesFailed: (error: unknown) =>
       logger.error({ err: error }, 'cannot retry an event whose hooks failed'),
-    refreshesWait: (lists: number) => metrics.flow('refreshes').waiting(lists),
-    refreshTold(generation: string, masters: number, minions: number) {
+    setRefreshesPending: (lists: number) => metrics.flow('refreshes').setQueueLength(lists),
+    refreshSent(generation: string, masters: number, minions: number) {
       refreshes.inc({ outcome: 'told' }, minions);
       logger.info({ generation, masters, minions }, 'refresh sent to the masters');
     },
     refreshDropped(generation: string, minions: number) {
       refreshes.inc({ outcome: 'dropped' }, minions);
-      metrics.flow('refreshes').dropped(minions, 'the masters could not be told in time');
+      metrics.flow('refreshes').recordDrops(minions, 'the masters could not be told in time');
       logger.error({ generation, minions }, 'refresh dropped: it could not be sent to the masters in time');
     },
     refreshUnreadable: (generation: string, lines: number) =>
       logger.error({ generation, lines }, 'skipping invalid lines in a refresh list'),
     refreshFailed: (error: unknown) => logger.warn({ err: error }, 'cannot send a refresh to the masters'),
     pruneFailed: (error: unknown) => logger.warn({ err: error }, 'cannot remove old history'),
-    handled: ({ endpoint, code }: { endpoint: string; code: string }) => requests.inc({ endpoint, code }),
+    requestHandled: ({ endpoint, code }: { endpoint: string; code: string }) =>
+      requests.inc({ endpoint, code }),
   };
 }

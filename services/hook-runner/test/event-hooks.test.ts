@@ -13,19 +13,19 @@ beforeEach(async () => {
   await writeFile(`${world.dir}/out`, '');
 });
 const waitForLine = (line: string) =>
-  waitFor(line, async () => (await world.out()).includes(line), { limitMs: 30_000 });
+  waitFor(line, async () => (await world.readOutput()).includes(line), { limitMs: 30_000 });
 
 test('a hook runs only for the events that it names, unless it names them wrongly', async () => {
   const echoScript = 'echo "$(basename $0) $COLONNADE_EVENT_SERVICE:$COLONNADE_EVENT_TYPE" >> $OUT';
-  await world.hook('external-event', 'a', `# HOOK_EVENTS = shop:order.*, *:paid\n${echoScript}`);
-  await world.hook('external-event', 'b', `# HOOK_EVENTS=shop:last\n${echoScript}`);
+  await world.addHook('external-event', 'a', `# HOOK_EVENTS = shop:order.*, *:paid\n${echoScript}`);
+  await world.addHook('external-event', 'b', `# HOOK_EVENTS=shop:last\n${echoScript}`);
   for (const type of ['order.placed', 'other', 'paid', 'last'])
-    await world.publishOfService('shop', type, {}, '');
+    await world.publishServiceEvent('shop', type, {}, '');
   await waitForLine('b shop:last');
-  assert.deepEqual(await world.out(), ['a shop:order.placed', 'a shop:paid', 'b shop:last']);
+  assert.deepEqual(await world.readOutput(), ['a shop:order.placed', 'a shop:paid', 'b shop:last']);
 
-  await world.hook('external-event', 'c', `# HOOK_EVENTS=order.placed\n${echoScript}`);
-  await world.publishOfService('bank', 'other', {});
+  await world.addHook('external-event', 'c', `# HOOK_EVENTS=order.placed\n${echoScript}`);
+  await world.publishServiceEvent('bank', 'other', {});
   await waitForLine('c bank:other');
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
@@ -35,12 +35,12 @@ test('a slow hook holds up only its own subject', async () => {
   const hold = `${world.dir}/hold`;
   await writeFile(hold, '');
   const wait = `while [ $COLONNADE_EVENT_TYPE = slow ] && [ -e ${hold} ]; do sleep 0.1; done`;
-  await world.hook('external-event', 'a', `${wait}; echo $COLONNADE_EVENT_TYPE >> $OUT`);
+  await world.addHook('external-event', 'a', `${wait}; echo $COLONNADE_EVENT_TYPE >> $OUT`);
   const quick = Array.from({ length: 20 }, (_, i) => `quick${i}`);
-  for (const type of ['slow', 'behind']) await world.publishOfService('shop', type, {}, '/slow');
-  for (const type of quick) await world.publishOfService('shop', type, {}, '/quick');
+  for (const type of ['slow', 'behind']) await world.publishServiceEvent('shop', type, {}, '/slow');
+  for (const type of quick) await world.publishServiceEvent('shop', type, {}, '/quick');
   await waitForLine('quick19');
   await rm(hold);
   await waitForLine('behind');
-  assert.deepEqual(await world.out(), [...quick, 'slow', 'behind']);
+  assert.deepEqual(await world.readOutput(), [...quick, 'slow', 'behind']);
 });

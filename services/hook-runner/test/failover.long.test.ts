@@ -13,23 +13,31 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   await using hosts = await prepareHosts(pillars, { cluster: true, advertise: false });
   const { dir, salt } = hosts;
   const readLinesStartingWith = async (word: string) =>
-    (await hosts.out()).filter((line) => line.startsWith(word));
+    (await hosts.readOutput()).filter((line) => line.startsWith(word));
   await using link = await openProxyLink(Number(new URL(hosts.bus.nats.url).port));
   const NATS_URL = `nats://127.0.0.1:${link.port}`;
   await hosts.startProcess('a', { HOOKS_FAILOVER: 'first', NATS_URL, HOOKS_GRACE_MS: '600000' });
   const b = await hosts.startProcess('b', { HOOKS_FAILOVER: 'standby' });
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  await hosts.change();
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
+  await hosts.changePillars();
   await waitFor('the first refresh', () => new Set(salt.refreshed).size === ids.length, LONG_WAIT);
   const refuse = '! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"';
-  await hosts.hook('policy-generation-node-ready', '10', `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`);
-  salt.isAway = true;
-  await hosts.change({ 'served-0': 'refused', 'served-1': 'second' });
+  await hosts.addHook(
+    'policy-generation-node-ready',
+    '10',
+    `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`,
+  );
+  salt.isDown = true;
+  await hosts.changePillars({ 'served-0': 'refused', 'served-1': 'second' });
   // This hook ignores TERM, and exits when the test removes its pid file or its folder.
   const hang = `trap '' TERM; echo $$ > ${dir}/pid; while [ -e ${dir}/pid ]; do sleep 0.2; done`;
-  await hosts.hook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hang}`);
+  await hosts.addHook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hang}`);
   const isAlive = `grep -qs '^State:.[^Z]' /proc/$(cat ${dir}/pid || echo none)/status`;
-  await hosts.hook('key-changed', '20', `if ${isAlive}; then echo next overlaps; else echo next; fi >> $OUT`);
+  await hosts.addHook(
+    'key-changed',
+    '20',
+    `if ${isAlive}; then echo next overlaps; else echo next; fi >> $OUT`,
+  );
 
   await t.test(
     "the cut-off leader's hook ends before the next one starts, and does not run again",
@@ -39,7 +47,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
       link.stall();
       const cutMs = performance.now();
       await writeFile(`${dir}/out`, '');
-      [salt.isAway, salt.refreshed] = [false, []];
+      [salt.isDown, salt.refreshed] = [false, []];
       pillars.set('live-1', 'second');
       await waitFor('the next hook', async () => (await readLinesStartingWith('next')).length > 0, LONG_WAIT);
       // In production, NATS would have dropped the silent client by now.
@@ -57,24 +65,31 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   await t.test(
     'the new leader serves the accepted policies, and refreshes only minions that changed or were waiting for a refresh',
     async () => {
-      await hosts.untilRoles({ b: 'leader' });
-      assert.deepEqual([await hosts.served('served-0'), await hosts.served('served-1')], ['first', 'second']);
+      await hosts.waitForRoles({ b: 'leader' });
+      assert.deepEqual(
+        [await hosts.fetchServedValue('served-0'), await hosts.fetchServedValue('served-1')],
+        ['first', 'second'],
+      );
       await waitFor('two refreshes', () => new Set(salt.refreshed).size >= 2, LONG_WAIT);
       assert.deepEqual([...new Set(salt.refreshed)].sort(), ['live-1', 'served-1']);
       assert.deepEqual([...new Set(await readLinesStartingWith('ready'))].sort(), [
         'ready live-1',
         'ready served-0',
       ]);
-      assert.equal(await hosts.onDisk('b', 'live-0'), 'first');
+      assert.equal(await hosts.readValueOnDisk('b', 'live-0'), 'first');
     },
   );
 
   await t.test('the old leader returns as a standby, without its old policies', async () => {
-    await hosts.change({ 'served-2': 'second' });
+    await hosts.changePillars({ 'served-2': 'second' });
     link.heal();
-    await hosts.untilRoles({ a: 'standby', b: 'leader' });
-    await waitFor('its replica', async () => (await hosts.onDisk('a', 'served-2')) === 'second', LONG_WAIT);
-    assert.equal(await hosts.onDisk('a', 'live-1'), undefined);
+    await hosts.waitForRoles({ a: 'standby', b: 'leader' });
+    await waitFor(
+      'its replica',
+      async () => (await hosts.readValueOnDisk('a', 'served-2')) === 'second',
+      LONG_WAIT,
+    );
+    assert.equal(await hosts.readValueOnDisk('a', 'live-1'), undefined);
   });
 
   await t.test('a frozen leader that resumes stores nothing and serves no old generation', async () => {
@@ -82,7 +97,9 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, LONG_WAIT);
     process.kill(b.pid, 'SIGSTOP');
     // Only the frozen process receives this request.
-    const waiting = hosts.served('served-3', LONG_WAIT.limitMs).catch((error: Error) => error.message);
+    const waiting = hosts
+      .fetchServedValue('served-3', LONG_WAIT.limitMs)
+      .catch((error: Error) => error.message);
     {
       using _thaw = { [Symbol.dispose]: () => void process.kill(b.pid, 'SIGCONT') };
       await rm(`${dir}/pid`);
@@ -97,16 +114,20 @@ test('a standby takes over from a leader that is cut off, and from one that is f
         tgt_id: '',
         pillarenv: 'base',
       });
-      await waitFor('its policies', async () => (await hosts.onDisk('a', 'served-3')) === 'third', LONG_WAIT);
+      await waitFor(
+        'its policies',
+        async () => (await hosts.readValueOnDisk('a', 'served-3')) === 'third',
+        LONG_WAIT,
+      );
     }
     assert.equal(await waiting, 'this hook-runner no longer leads');
     await waitFor(
       'the old leader to follow',
-      async () => (await hosts.onDisk('b', 'served-3')) === 'third',
+      async () => (await hosts.readValueOnDisk('b', 'served-3')) === 'third',
       LONG_WAIT,
     );
-    assert.equal(await hosts.served('served-3'), 'third');
-    await hosts.untilRoles({ a: 'leader', b: 'standby' });
+    assert.equal(await hosts.fetchServedValue('served-3'), 'third');
+    await hosts.waitForRoles({ a: 'leader', b: 'standby' });
     assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok', '10 unknown', '20 ok']);
     assert.deepEqual(await readLinesStartingWith('hang'), ['hang /keys/2']);
   });

@@ -27,7 +27,7 @@ function waitUntilAllAcknowledged(prepared: PreparedRunner) {
   return waitFor(
     'the last events to be acknowledged',
     async () => {
-      const observer = await prepared.bus.witness();
+      const observer = await prepared.bus.connectObserver();
       const info = await observer.request('$JS.API.CONSUMER.INFO.EVENTS.hook-runner');
       await observer.close();
       const { num_pending, num_ack_pending } = info.json<{
@@ -43,13 +43,13 @@ function waitUntilAllAcknowledged(prepared: PreparedRunner) {
 describe('a runner that is killed', () => {
   test('repeats no finished hook, terminates the orphaned one, marks it as unknown, and continues', async () => {
     await using prepared = await prepareRunner();
-    await prepared.hook('pillar-changed', '10', 'echo ten >> $OUT');
-    await prepared.hook('pillar-changed', '20', 'echo "twenty $$" >> $OUT; sleep 600');
-    await prepared.hook('pillar-changed', '30', 'echo thirty >> $OUT');
+    await prepared.addHook('pillar-changed', '10', 'echo ten >> $OUT');
+    await prepared.addHook('pillar-changed', '20', 'echo "twenty $$" >> $OUT; sleep 600');
+    await prepared.addHook('pillar-changed', '30', 'echo thirty >> $OUT');
     await using service = await startProcess(prepared);
     await prepared.publish('pillar.updated', '/pillars/p1', { pid: 'p1' });
     const line = await waitFor('the second hook', async () =>
-      (await prepared.out()).find((entry) => entry.startsWith('twenty')),
+      (await prepared.readOutput()).find((entry) => entry.startsWith('twenty')),
     );
     const pid = Number(line.split(' ')[1]);
     // The runner starts a hook and stores its pid in the same event loop turn, so a response means that both are done.
@@ -57,10 +57,10 @@ describe('a runner that is killed', () => {
     await service.kill('SIGKILL');
     assert.ok(await isRunning(pid), 'the hook has outlived its runner');
     await service.restart();
-    await waitFor('the third hook', async () => (await prepared.out()).includes('thirty'), {
+    await waitFor('the third hook', async () => (await prepared.readOutput()).includes('thirty'), {
       limitMs: 30_000,
     });
-    assert.deepEqual(await prepared.out(), ['ten', line, 'thirty']);
+    assert.deepEqual(await prepared.readOutput(), ['ten', line, 'thirty']);
     assert.equal(await isRunning(pid), false);
     await waitUntilAllAcknowledged(prepared);
     await service[Symbol.asyncDispose]();
@@ -80,17 +80,17 @@ describe('a runner that is killed', () => {
     async () => {
       await using prepared = await prepareRunner();
       for (const hook of ['10', '20', '30']) {
-        await prepared.hook('pillar-changed', hook, `echo "$COLONNADE_EVENT_CLOCK ${hook}" >> $OUT`);
+        await prepared.addHook('pillar-changed', hook, `echo "$COLONNADE_EVENT_CLOCK ${hook}" >> $OUT`);
       }
       await using service = await startProcess(prepared);
       const clocks: string[] = [];
       for (let round = 0; round < 3; round++) {
-        const targetLineCount = (await prepared.out()).length + 3 + 5 * round;
+        const targetLineCount = (await prepared.readOutput()).length + 3 + 5 * round;
         for (let i = 0; i < 10; i++) {
           const subject = `/pillars/p${i % 3}`;
           clocks.push((await prepared.publish('pillar.updated', subject, { pid: 'p' })).clock);
         }
-        await waitFor('some hooks', async () => (await prepared.out()).length >= targetLineCount, {
+        await waitFor('some hooks', async () => (await prepared.readOutput()).length >= targetLineCount, {
           everyMs: 1,
         });
         await service.kill('SIGKILL');
@@ -107,7 +107,7 @@ describe('a runner that is killed', () => {
           const text = await (await fetch(`${service.url}/metrics`)).text();
           return (
             /hook_runner_leads\{[^}]*\} 1/u.test(text) &&
-            (await prepared.out()).length >= 3 * clocks.length - 12
+            (await prepared.readOutput()).length >= 3 * clocks.length - 12
           );
         },
         { limitMs: 60_000 },
@@ -118,7 +118,7 @@ describe('a runner that is killed', () => {
       await waitUntilAllAcknowledged(prepared);
       await last[Symbol.asyncDispose]();
       const runs = await waitFor('the history', readFinishedRuns);
-      const lines = await prepared.out();
+      const lines = await prepared.readOutput();
       assert.equal(new Set(lines).size, lines.length, 'a hook has run twice');
       const ran = new Set(lines);
       for (const { results, status } of runs) {
@@ -139,7 +139,7 @@ describe('a runner that is killed', () => {
 describe('two runners on one folder', () => {
   soakTest('one runs hooks, and the other takes over when it is killed', async () => {
     await using prepared = await prepareRunner();
-    await prepared.hook(
+    await prepared.addHook(
       'pillar-changed',
       '10',
       `exec 9> ${prepared.dir}/lock; flock -n 9 || echo overlap >> $OUT
@@ -154,13 +154,13 @@ describe('two runners on one folder', () => {
     await using second = await startProcess(prepared, 'two');
     assert.equal(await isLeader(second), false);
     for (let i = 0; i < 10; i++) await prepared.publish('pillar.updated', `/pillars/${i}`, { pid: 'p' });
-    await waitFor('a first hook', async () => (await prepared.out()).length > 0, { everyMs: 1 });
+    await waitFor('a first hook', async () => (await prepared.readOutput()).length > 0, { everyMs: 1 });
     // The runner answers only after it has stored the hook's pid.
     await fetch(`${first.url}/healthz`);
     await first.kill('SIGKILL');
     await waitFor('the other to lead', () => isLeader(second));
-    await waitFor('the rest', async () => (await prepared.out()).length >= 10, { limitMs: 30_000 });
-    assert.ok(!(await prepared.out()).includes('overlap'));
+    await waitFor('the rest', async () => (await prepared.readOutput()).length >= 10, { limitMs: 30_000 });
+    assert.ok(!(await prepared.readOutput()).includes('overlap'));
     await first[Symbol.asyncDispose]();
   });
 
@@ -178,7 +178,7 @@ describe('two runners on one folder', () => {
     const defineTest = label.includes('lock') ? test : soakTest;
     void defineTest(`a leader ${label} steps down, and one of the two continues`, async () => {
       await using prepared = await prepareRunner();
-      await prepared.hook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
+      await prepared.addHook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
       await using first = await startProcess(prepared, 'one');
       await using second = await startProcess(prepared, 'two');
       const isLeader = async ({ url }: ServiceProcess) =>
@@ -188,7 +188,7 @@ describe('two runners on one folder', () => {
       await waitFor('a leader', async () => (await isLeader(first)) || (await isLeader(second)));
       const name = (await isLeader(first)) ? 'one' : 'two';
       await prepared.publish('pillar.updated', '/pillars/before', { pid: 'p' });
-      await waitFor('its hook', async () => (await prepared.out()).includes('/pillars/before'));
+      await waitFor('its hook', async () => (await prepared.readOutput()).includes('/pillars/before'));
       // Losing the store also loses the record of what has run, so an unacknowledged event would run its hooks again.
       await waitUntilAllAcknowledged(prepared);
       await tamper(path.join(prepared.dir, 'state'));
@@ -198,8 +198,8 @@ describe('two runners on one folder', () => {
         return leaderFlags.filter(Boolean).length === 1;
       });
       await prepared.publish('pillar.updated', '/pillars/after', { pid: 'p' });
-      await waitFor('a hook after it', async () => (await prepared.out()).includes('/pillars/after'));
-      assert.deepEqual(await prepared.out(), ['/pillars/before', '/pillars/after']);
+      await waitFor('a hook after it', async () => (await prepared.readOutput()).includes('/pillars/after'));
+      assert.deepEqual(await prepared.readOutput(), ['/pillars/before', '/pillars/after']);
     });
   }
 
@@ -209,11 +209,11 @@ describe('two runners on one folder', () => {
     using old = openRunStore(file);
     const run = { id: 'r', event: 'pillar-changed', subject: 's' };
     const ledger = old.ledger(run);
-    await ledger.begun('10');
+    await ledger.recordBegin('10');
     using _current = openRunStore(file);
-    assert.throws(() => ledger.begun('20'), { code: 'conflict' });
+    assert.throws(() => ledger.recordBegin('20'), { code: 'conflict' });
     assert.throws(() => old.end(run, { status: 'ok', notRun: [], fault: undefined }), { code: 'conflict' });
-    assert.throws(() => old.forgetBefore(Date.now() + 1000), { code: 'conflict' });
+    assert.throws(() => old.pruneBefore(Date.now() + 1000), { code: 'conflict' });
     assert.equal(old.history(10).length, 1);
   });
 });

@@ -16,16 +16,20 @@ test('a leader with a full disk hands over to the standby, and no hook runs twic
 }, async (t) => {
   await using disk = await mountSmallDisk(8);
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
-  await hosts.hook('key-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
+  await hosts.addHook('key-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
   const HOOKS_STATE_DIR = path.join(disk.path, 'a');
   const a = await hosts.startProcess('a', { HOOKS_FAILOVER: 'first', HOOKS_STATE_DIR });
   await hosts.startProcess('b', { HOOKS_FAILOVER: 'standby' });
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  await hosts.change();
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
+  await hosts.changePillars();
   const subjects = ['/keys/1', '/keys/2', '/keys/3'];
   const runHook = async (subject: string) => {
     await hosts.publish('key.activated', subject, { kid: '1' });
-    await waitFor(`the hook of ${subject}`, async () => (await hosts.out()).includes(subject), LONG_WAIT);
+    await waitFor(
+      `the hook of ${subject}`,
+      async () => (await hosts.readOutput()).includes(subject),
+      LONG_WAIT,
+    );
   };
   await runHook('/keys/1');
 
@@ -35,12 +39,12 @@ test('a leader with a full disk hands over to the standby, and no hook runs twic
   await runHook('/keys/2');
   t.diagnostic(`hooks resumed after ${Math.round(performance.now() - filledMs)} ms`);
   assert.match(await waitUntilOutOfService(a), /disk: cannot write to .* \(ENOSPC\)/u);
-  await hosts.untilRoles({ a: 'unfit', b: 'leader' });
-  assert.equal(await hosts.served('served-0'), 'first');
+  await hosts.waitForRoles({ a: 'unfit', b: 'leader' });
+  assert.equal(await hosts.fetchServedValue('served-0'), 'first');
 
   await rm(filler);
   await waitUntilBackInService(a);
-  await hosts.untilRoles({ a: 'standby', b: 'leader' });
+  await hosts.waitForRoles({ a: 'standby', b: 'leader' });
   await runHook('/keys/3');
-  assert.deepEqual(await hosts.out(), subjects);
+  assert.deepEqual(await hosts.readOutput(), subjects);
 });

@@ -27,7 +27,7 @@ export type TestHookFolder = AsyncDisposable & {
 export type ObservedRun = RunResult & {
   lines: string[];
   slow: string[];
-  headFaults: string[];
+  headerProblems: string[];
   unsafe: string[];
   ignored: readonly IgnoredFile[];
 };
@@ -58,7 +58,7 @@ function buildRunOptions(folder: string): RunOptions {
     folder,
     timeouts: TEST_TIMEOUTS,
     parameters: {},
-    ownEnv: { PATH: process.env.PATH },
+    runnerEnv: { PATH: process.env.PATH },
     allowedEnv: [],
     ignoredSuffixes: ['.disabled'],
     graceMs: 100,
@@ -69,7 +69,7 @@ function buildRunOptions(folder: string): RunOptions {
 }
 
 /** A ledger that records nothing. */
-const noLedger: RunLedger = { known: () => undefined, begun() {}, started() {}, ended() {} };
+const noLedger: RunLedger = { find: () => undefined, recordBegin() {}, recordPid() {}, recordResult() {} };
 
 async function runAndObserve(
   options: RunOptions,
@@ -86,7 +86,7 @@ async function runAndObserve(
       onIgnored: (files) => {
         ignored = files;
       },
-      onHeadFault: (hook, problem) => void headerProblems.push(`${hook}: ${problem}`),
+      onHeaderProblem: (hook, problem) => void headerProblems.push(`${hook}: ${problem}`),
       onUnsafe: (hook, reason) => void unsafe.push(`${hook}: ${reason}`),
       onLine: (hook, stream, line) => void lines.push(`${hook} ${stream}: ${line}`),
       onSlow: (hook) => void slow.push(hook),
@@ -95,7 +95,7 @@ async function runAndObserve(
     ledger,
     signal,
   );
-  return { ...result, lines, slow, headFaults: headerProblems, unsafe, ignored };
+  return { ...result, lines, slow, headerProblems, unsafe, ignored };
 }
 
 /** Returns the result of a run that has exactly one hook. */

@@ -38,10 +38,10 @@ export async function prepareHosts(
   await using stack = new AsyncDisposableStack();
   const prepared = stack.use(await prepareRunner(busOptions));
   const { api, bus, dir } = prepared;
-  await (await bus.as('provisioner')).provisionStreams({ maxHookHistoryBytes: historyBytes });
+  await (await bus.connectAs('provisioner')).provisionStreams({ maxHookHistoryBytes: historyBytes });
   await prepareHookFolders(prepared.hooksDir);
-  const merger = await bus.as('pillar-merger');
-  const salt = { isAway: false, refreshed: [] as string[] };
+  const merger = await bus.connectAs('pillar-merger');
+  const salt = { isDown: false, refreshed: [] as string[] };
   const serviceInfo = { version: '0.0.0', description: 'test' };
   const facts = { master: 'east', hostname: 'h', agent_type: 'salt', roles: [] };
   await api.serve({ name: 'pillar-api', ...serviceInfo }, [
@@ -61,12 +61,12 @@ export async function prepareHosts(
       }),
     })),
     createRoute(mergerRefresh, async ({ minions }) => {
-      if (salt.isAway) throw new ColonnadeError('unavailable', 'Redis is away');
+      if (salt.isDown) throw new ColonnadeError('unavailable', 'Redis is away');
       salt.refreshed.push(...minions);
       return { entry: '1-0' };
     }),
   ]);
-  const operator = await bus.raw('operator');
+  const operator = await bus.connectRaw('operator');
   const newestGeneration = async () =>
     (await api.request(hooksGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
   const buildEnv = (host: string, overrides: Record<string, string> = {}) => ({
@@ -80,7 +80,7 @@ export async function prepareHosts(
   return {
     ...prepared,
     salt,
-    envOf: buildEnv,
+    buildEnv,
     /** @param main the entry point of a different release */
     async startProcess(host: string, overrides: Record<string, string> = {}, main?: string) {
       const logFile = path.join(dir, `${host}.log`);
@@ -88,9 +88,9 @@ export async function prepareHosts(
       const options = { name: 'hook-runner', portVariable: 'OPS_PORT', logFile, ...program } as const;
       return resources.use(await startService({ ...options, env: buildEnv(host, overrides) }));
     },
-    logOf: (host: string) => readFile(path.join(dir, `${host}.log`), 'utf8'),
+    readLog: (host: string) => readFile(path.join(dir, `${host}.log`), 'utf8'),
     /** Waits until the vitals report exactly these roles for the hosts. */
-    async untilRoles(expectedRoles: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
+    async waitForRoles(expectedRoles: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
       const read = async () => {
         const replies = await operator.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: 500 });
         return await Array.fromAsync(replies, ({ data }) => decode(zVitals, data));
@@ -112,14 +112,14 @@ export async function prepareHosts(
       );
     },
     /** Changes pillars and waits for a generation to finish. */
-    async change(values: Record<string, string> = {}) {
+    async changePillars(values: Record<string, string> = {}) {
       const before = await waitFor('a leader', newestGeneration, LONG_WAIT);
       for (const [id, value] of Object.entries(values)) pillars.set(id, value);
       await api.request(hooksGenerate, { all: false }, startCall(30_000));
       await waitFor('a generation', async () => (await newestGeneration()) !== before, LONG_WAIT);
     },
     /** Returns the value that a master with `serve: generation` would get. */
-    async served(id: string, budgetMs = 30_000) {
+    async fetchServedValue(id: string, budgetMs = 30_000) {
       const { pillar } = await merger.request(
         hooksAccepted,
         { master: 'east', minion_id: id },
@@ -127,7 +127,7 @@ export async function prepareHosts(
       );
       return (pillar as { v: string }).v;
     },
-    onDisk: async (host: string, id: string) =>
+    readValueOnDisk: async (host: string, id: string) =>
       (await readPolicy(getPolicyFolders(path.join(dir, host), 'east', id).current))?.v,
     /** Returns the finished `key-changed` hooks, oldest first. */
     async history() {

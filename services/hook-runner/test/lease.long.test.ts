@@ -27,14 +27,14 @@ const noise = (bytes: number) => randomBytes(bytes).toString('base64');
 
 /** Records 20 runs, whose output comes to more than 1 MiB. */
 async function fillHistory(hosts: Awaited<ReturnType<typeof prepareHosts>>): Promise<void> {
-  await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
+  await hosts.addHook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
   for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
-  await waitFor('the hooks', async () => (await hosts.out()).length === 20, LONG_WAIT);
+  await waitFor('the hooks', async () => (await hosts.readOutput()).length === 20, LONG_WAIT);
 }
 
 test('NATS rejects single and batched rows from a leader whose lease was taken over', async () => {
   await using hosts = await prepareHosts(new Map());
-  const bus = await hosts.bus.as('hook-runner');
+  const bus = await hosts.bus.connectAs('hook-runner');
   const claim = async (term: string, afterSeq: number) => {
     const record = { term, host: 'h', lock: term, folder: term, has_policies: true, is_released: false };
     return await claimLease(bus, record, afterSeq);
@@ -62,53 +62,61 @@ test('NATS rejects single and batched rows from a leader whose lease was taken o
 
 test('runners with a copied configuration or state folder do not take over, and a restarted leader stays the leader', async () => {
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
-  const first = await hosts.start(hosts.envOf('a'));
-  await hosts.change();
+  const first = await hosts.start(hosts.buildEnv('a'));
+  await hosts.changePillars();
   await cp(`${hosts.dir}/a`, `${hosts.dir}/clone`, {
     recursive: true,
     filter: (file) => !file.includes('/a/refresh/'),
   });
-  await hosts.start(hosts.envOf('empty'));
-  await hosts.start(hosts.envOf('clone', { HOOKS_FAILOVER: 'first' }));
-  const withoutCopy = await hosts.start(hosts.envOf('bare', { HOOKS_HISTORY_COPY: 'false' }));
-  const countStandbyLines = () => hosts.logged('standing by for a runner with another state folder').length;
+  await hosts.start(hosts.buildEnv('empty'));
+  await hosts.start(hosts.buildEnv('clone', { HOOKS_FAILOVER: 'first' }));
+  const withoutCopy = await hosts.start(hosts.buildEnv('bare', { HOOKS_HISTORY_COPY: 'false' }));
+  const countStandbyLines = () =>
+    hosts.findLogEntries('standing by for a runner with another state folder').length;
   await waitFor('three to stand by', () => countStandbyLines() >= 3, LONG_WAIT);
-  await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
-  await waitFor("the clone's old policies to go", async () => !(await hosts.onDisk('clone', 'served-0')));
+  await hosts.waitForRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
+  await waitFor(
+    "the clone's old policies to go",
+    async () => !(await hosts.readValueOnDisk('clone', 'served-0')),
+  );
   await withoutCopy[Symbol.asyncDispose]();
   await first[Symbol.asyncDispose]();
-  await hosts.start(hosts.envOf('a'));
-  await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby' });
-  assert.equal(await hosts.served('served-0'), 'first');
+  await hosts.start(hosts.buildEnv('a'));
+  await hosts.waitForRoles({ a: 'leader', empty: 'standby', clone: 'standby' });
+  assert.equal(await hosts.fetchServedValue('served-0'), 'first');
 });
 
 test('no standby can lead until the leader has read every accepted policy', async () => {
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
-  const alone = await hosts.start(hosts.envOf('a'));
-  await hosts.change();
+  const alone = await hosts.start(hosts.buildEnv('a'));
+  await hosts.changePillars();
   await alone[Symbol.asyncDispose]();
   const file = `${getPolicyFolders(`${hosts.dir}/a`, 'east', 'served-0').current}/${POLICY_FILE}`;
   await rm(file);
   await mkdir(file);
-  const first = await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
-  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
-  await hosts.untilRoles({ a: 'leader', b: 'unfit' });
-  assert.equal(hosts.logged(UNREADABLE).length, 1);
+  const first = await hosts.start(hosts.buildEnv('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.start(hosts.buildEnv('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.waitForRoles({ a: 'leader', b: 'unfit' });
+  assert.equal(hosts.findLogEntries(UNREADABLE).length, 1);
   // A generation repairs the folder.
-  await hosts.change();
+  await hosts.changePillars();
 
   await first[Symbol.asyncDispose]();
-  await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  await waitFor('its policies', async () => (await hosts.onDisk('b', 'served-0')) === 'first', LONG_WAIT);
+  await hosts.start(hosts.buildEnv('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
+  await waitFor(
+    'its policies',
+    async () => (await hosts.readValueOnDisk('b', 'served-0')) === 'first',
+    LONG_WAIT,
+  );
 });
 
 test('a full copy loses its oldest history, never an accepted policy', async () => {
   const large = noise(400_000);
   await using hosts = await prepareHosts(new Map([['served-0', large]]), { historyBytes: 2 ** 20 });
-  await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
-  await hosts.change();
-  await hosts.change({ 'served-1': noise(400_000) });
+  await hosts.start(hosts.buildEnv('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.changePillars();
+  await hosts.changePillars({ 'served-1': noise(400_000) });
   const { generations } = await hosts.api.request(hooksGenerations, { limit: 1 }, startCall(30_000));
   const { failed } = await hosts.api.request(
     hooksGeneration,
@@ -118,41 +126,41 @@ test('a full copy loses its oldest history, never an accepted policy', async () 
   assert.match(failed[0]?.reason ?? '', /raise streams\.hook_history_mib/u);
 
   await fillHistory(hosts);
-  const bus = await hosts.bus.as('hook-runner');
+  const bus = await hosts.bus.connectAs('hook-runner');
   const outside = serialize(['../outside', deflateRawSync('{}\n{}')]);
   await bus.putEntry(`${HOOK_HISTORY_PREFIX}.accepted.99`, outside, {});
-  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  assert.equal(await hosts.onDisk('b', 'served-0'), large);
+  await hosts.start(hosts.buildEnv('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
+  assert.equal(await hosts.readValueOnDisk('b', 'served-0'), large);
   assert.ok(!existsSync(`${hosts.dir}/b/outside`), 'a row has led out of the policy folders');
   assert.ok((await hosts.history()).length < 20);
-  assert.ok((await bus.readStreamEnds(HOOK_HISTORY_STREAM)).bytes < 0.95 * 2 ** 20);
+  assert.ok((await bus.readStreamBounds(HOOK_HISTORY_STREAM)).bytes < 0.95 * 2 ** 20);
 });
 
 test('optional failover ends instead of failing a generation, also after a restart', async () => {
   await using hosts = await prepareHosts(new Map([['served-0', noise(400_000)]]), { historyBytes: 2 ** 20 });
-  const first = await hosts.start(hosts.envOf('a', OPTIONAL));
-  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
-  await hosts.change();
-  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  const first = await hosts.start(hosts.buildEnv('a', OPTIONAL));
+  await hosts.start(hosts.buildEnv('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.changePillars();
+  await hosts.waitForRoles({ a: 'leader', b: 'standby' });
   const grow = async (minion: string) => {
     const large = noise(400_000);
-    await hosts.change({ [minion]: large });
-    assert.ok((await hosts.onDisk('a', minion)) === large, `${minion} has no policies`);
-    await hosts.untilRoles({ a: 'leader', b: 'unfit' });
+    await hosts.changePillars({ [minion]: large });
+    assert.ok((await hosts.readValueOnDisk('a', minion)) === large, `${minion} has no policies`);
+    await hosts.waitForRoles({ a: 'leader', b: 'unfit' });
   };
   await grow('served-1');
   await first[Symbol.asyncDispose]();
-  await hosts.start(hosts.envOf('a', OPTIONAL));
+  await hosts.start(hosts.buildEnv('a', OPTIONAL));
   await grow('served-2');
 });
 
 test('optional failover ends instead of shortening the history', async () => {
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]), { historyBytes: 2 ** 20 });
-  await hosts.start(hosts.envOf('a', OPTIONAL));
-  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.start(hosts.buildEnv('a', OPTIONAL));
+  await hosts.start(hosts.buildEnv('b', { HOOKS_FAILOVER: 'standby' }));
   await fillHistory(hosts);
-  await hosts.change();
+  await hosts.changePillars();
   assert.equal((await hosts.history()).length, 20);
-  await hosts.untilRoles({ a: 'leader', b: 'unfit' });
+  await hosts.waitForRoles({ a: 'leader', b: 'unfit' });
 });

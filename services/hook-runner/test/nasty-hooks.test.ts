@@ -23,7 +23,7 @@ function blockUntilWritten(
 ): { ledger: RunLedger } {
   const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
   const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
-  return { ledger: { known: () => undefined, begun() {}, started, ended() {} } };
+  return { ledger: { find: () => undefined, recordBegin() {}, recordPid: started, recordResult() {} } };
 }
 
 describe('a hook that', { concurrency: 4 }, () => {
@@ -56,10 +56,10 @@ describe('a hook that', { concurrency: 4 }, () => {
     await hooks.add('10', 'sleep 600');
     let pid = 0;
     const ledger: RunLedger = {
-      known: () => undefined,
-      begun() {},
-      ended() {},
-      started(_, startedPid) {
+      find: () => undefined,
+      recordBegin() {},
+      recordResult() {},
+      recordPid(_, startedPid) {
         pid = startedPid;
         throw new Error('disk I/O error');
       },

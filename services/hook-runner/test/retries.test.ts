@@ -7,22 +7,22 @@ import { prepareRunner } from './support.ts';
 
 test("retries a service's event when its hook fails, and eventually makes it a dead letter", async () => {
   await using prepared = await prepareRunner();
-  await prepared.hook('external-event', '10', 'echo "$COLONNADE_EVENT_ID" >> $OUT; exit 1');
+  await prepared.addHook('external-event', '10', 'echo "$COLONNADE_EVENT_ID" >> $OUT; exit 1');
   await prepared.start({ HOOKS_RETRY_MS: '0' });
-  const { id } = await prepared.publishOfService('shop', 'order.placed', {});
-  const observer = await prepared.bus.witness();
+  const { id } = await prepared.publishServiceEvent('shop', 'order.placed', {});
+  const observer = await prepared.bus.connectObserver();
   const countDeadLetters = async () => {
     const info = await observer.request(`$JS.API.STREAM.INFO.${EVENTS_DEAD_STREAM}`);
     return info.json<{ state: { messages: number } }>().state.messages;
   };
   await waitFor('the letter', async () => (await countDeadLetters()) === 1, { limitMs: 60_000 });
   await observer.close();
-  assert.deepEqual(await prepared.out(), [id, id]);
+  assert.deepEqual(await prepared.readOutput(), [id, id]);
 });
 
 test('a new state folder restores the history and queued retries from the copy', async () => {
   await using prepared = await prepareRunner();
-  const provisioner = await prepared.bus.as('provisioner');
+  const provisioner = await prepared.bus.connectAs('provisioner');
   await (await provisioner.planStreams({ maxHookHistoryBytes: 2 ** 20 })).apply();
   const start = (name: string, HOOKS_HISTORY_COPY = 'true') =>
     prepared.start({ HOOKS_STATE_DIR: `${prepared.dir}/${name}`, HOOKS_HISTORY_COPY });
@@ -33,17 +33,17 @@ test('a new state folder restores the history and queued retries from the copy',
   const waitForRows = (name: string, from: string, count: number) =>
     waitFor(`${count} of ${from}`, async () => selectRows(name, from).length === count, { limitMs: 60_000 });
   const setPassingEvent = (id: string) =>
-    prepared.hook('external-event', '10', `[ "$COLONNADE_EVENT_ID" = ${id} ]`);
+    prepared.addHook('external-event', '10', `[ "$COLONNADE_EVENT_ID" = ${id} ]`);
 
   await setPassingEvent('o-1');
   const withoutCopy = await start('old', 'false');
-  await prepared.publishOfService('shop', 'order.placed', {});
+  await prepared.publishServiceEvent('shop', 'order.placed', {});
   await waitForRows('old', "runs WHERE status = 'ok'", 1);
   await withoutCopy[Symbol.asyncDispose]();
   const old = await start('old');
   // Publish one at a time. In a single batch they would run concurrently, and their order in the history would vary.
   for (const total of [2, 3]) {
-    await prepared.publishOfService('shop', 'order.placed', { total });
+    await prepared.publishServiceEvent('shop', 'order.placed', { total });
     await waitForRows('old', 'retries', total - 1);
   }
   await waitForRows('old', 'uncopied', 0);

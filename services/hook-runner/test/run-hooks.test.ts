@@ -94,7 +94,7 @@ describe('running hooks', { concurrency: 4 }, () => {
     await hooks.add('10', 'pwd; cat; echo "$#"; env | grep -v ^_= | LC_ALL=C sort');
     const { lines } = await hooks.run({
       parameters: { RUDDER_NODE_ID: 'web 1', RUDDER_NODE_IPS: '' },
-      ownEnv: { PATH: '/usr/bin:/bin', NATS_NKEY_SEED: 'hidden', TZ: 'UTC', HOME: '/srv' },
+      runnerEnv: { PATH: '/usr/bin:/bin', NATS_NKEY_SEED: 'hidden', TZ: 'UTC', HOME: '/srv' },
       allowedEnv: ['TZ'],
     });
     assert.deepEqual(
@@ -139,11 +139,13 @@ describe('running hooks', { concurrency: 4 }, () => {
   test('timeouts in the header override the defaults, and invalid ones are reported', async () => {
     await using hooks = await createHookFolder();
     await hooks.add('10', '# HOOK_WARN_TIMEOUT = 1 ms\n# HOOK_KILL_TIMEOUT = soon\nsleep 2');
-    const { status, slow, headFaults, results } = await hooks.run();
+    const { status, slow, headerProblems, results } = await hooks.run();
     assert.equal(status, 'ok');
     assert.deepEqual(slow, ['10']);
     assert.equal(results[0]?.slow, true);
-    assert.deepEqual(headFaults, ['10: HOOK_KILL_TIMEOUT must be a whole number and a unit, such as 30 s']);
+    assert.deepEqual(headerProblems, [
+      '10: HOOK_KILL_TIMEOUT must be a whole number and a unit, such as 30 s',
+    ]);
   });
 
   test('a hook can read files written by an earlier one', async () => {

@@ -15,8 +15,8 @@ const LONG = { timeout: 600_000 };
 async function prepareRunners() {
   const hosts = await prepareHosts(new Map([['web', 'first']]));
   const hold = `${hosts.dir}/hold`;
-  await hosts.hook('policy-generation-started', '10', 'echo "generation $HOST" >> $OUT');
-  await hosts.hook(
+  await hosts.addHook('policy-generation-started', '10', 'echo "generation $HOST" >> $OUT');
+  await hosts.addHook(
     'external-event',
     '10',
     `echo "event $HOST $COLONNADE_EVENT_ID $COLONNADE_EVENT_SUBJECT $$" >> $OUT
@@ -24,7 +24,9 @@ while [ -e ${hold} ]; do sleep 0.2; done
 [ $COLONNADE_EVENT_TYPE != bad ] || { echo "failed on $HOST"; exit 1; }`,
   );
   const readLines = async (kind: string) =>
-    (await hosts.out()).filter((line) => line.startsWith(kind)).map((line) => line.split(' ').slice(1));
+    (await hosts.readOutput())
+      .filter((line) => line.startsWith(kind))
+      .map((line) => line.split(' ').slice(1));
   const readStarts = async () =>
     (await readLines('event')).map(([host, id = '', subject = '', pid]) => ({
       host,
@@ -35,19 +37,19 @@ while [ -e ${hold} ]; do sleep 0.2; done
   const sent: { id: string; subject: string }[] = [];
   const send = async (count: number, type = 'order') => {
     for (let i = 0; i < count; i += 1)
-      sent.push(await hosts.publishOfService('shop', type, {}, `/${i % 10}`));
+      sent.push(await hosts.publishServiceEvent('shop', type, {}, `/${i % 10}`));
   };
   const waitForLog = (host: string, text: string, count = 1) =>
-    waitFor(text, async () => (await hosts.logOf(host)).split(text).length > count, LONG_WAIT);
+    waitFor(text, async () => (await hosts.readLog(host)).split(text).length > count, LONG_WAIT);
   const readRuns = async () =>
     (await hosts.api.request(hooksHistory, { limit: 100, event: 'external-event' }, startCall(5000))).runs;
   return {
     ...hosts,
-    linesOf: readLines,
-    starts: readStarts,
+    readLines,
+    readStarts,
     send,
-    untilLogged: waitForLog,
-    untilStandbys: (count: number) => waitForLog('a', 'a standby offers to run hooks', count),
+    waitForLog,
+    waitForStandbys: (count: number) => waitForLog('a', 'a standby offers to run hooks', count),
     startRunner: (HOST: string, overrides: Record<string, string> = {}) =>
       hosts.startProcess(HOST, {
         HOST,
@@ -68,7 +70,7 @@ while [ -e ${hold} ]; do sleep 0.2; done
     release: () => rm(hold),
     /** Checks that each event's hook started once and in order, and returns the results that are not `ok`. */
     async finish() {
-      const isDone = async () => (await hosts.api.consumerState(serviceHooksConsumer)).waiting === 0;
+      const isDone = async () => (await hosts.api.readConsumerState(serviceHooksConsumer)).waiting === 0;
       await waitFor('every event', isDone, LONG_WAIT);
       const bySubject = (events: typeof sent) =>
         events.toSorted((a, b) => a.subject.localeCompare(b.subject)).map(({ id }) => id);
@@ -87,9 +89,9 @@ test(
     await using runners = await prepareRunners();
     const a = await runners.startRunner('a');
     const [b] = await Promise.all([runners.startRunner('b'), runners.startRunner('c')]);
-    await runners.untilRoles({ a: 'leader', b: 'standby', c: 'standby' });
-    await runners.untilStandbys(2);
-    await runners.change();
+    await runners.waitForRoles({ a: 'leader', b: 'standby', c: 'standby' });
+    await runners.waitForStandbys(2);
+    await runners.changePillars();
 
     const first = await runners.hold(30, 6);
     assert.deepEqual(first.map(({ host }) => host).sort(), [...'aabbcc']);
@@ -99,7 +101,7 @@ test(
 
     const onStandby = (await runners.hold(30, 4)).filter(({ host }) => host === 'c');
     assert.equal(onStandby.length, 2);
-    assert.deepEqual(new Set((await runners.linesOf('generation')).flat()), new Set('a'));
+    assert.deepEqual(new Set((await runners.readLines('generation')).flat()), new Set('a'));
     process.kill(a.pid, 'SIGKILL');
     await runners.send(10);
     await waitFor(
@@ -109,8 +111,8 @@ test(
     );
     await runners.release();
     assert.deepEqual(await runners.finish(), Array(6).fill('unknown'));
-    await runners.change({ web: 'second' });
-    assert.match((await runners.linesOf('generation')).join(''), /^a+c+$/u);
+    await runners.changePillars({ web: 'second' });
+    assert.match((await runners.readLines('generation')).join(''), /^a+c+$/u);
   },
 );
 
@@ -120,20 +122,20 @@ test('a standby runs only a hook that is identical, and the leader retries its f
   await cp(runners.hooksDir, HOOKS_DIR, { recursive: true });
   await runners.startRunner('a');
   await runners.startRunner('b', { HOOKS_DIR });
-  await runners.untilStandbys(1);
+  await runners.waitForStandbys(1);
   await runners.send(1, 'bad');
-  await runners.untilLogged('b', 'failed on b');
-  await runners.untilLogged('a', 'failed on a');
+  await runners.waitForLog('b', 'failed on b');
+  await runners.waitForLog('a', 'failed on a');
 
   await writeFile(`${HOOKS_DIR}/external-event/10`, '# edited\n', { flag: 'a' });
   await runners.send(6);
   await waitFor(
     'every hook',
-    async () => new Set((await runners.starts()).map(({ id }) => id)).size === 7,
+    async () => new Set((await runners.readStarts()).map(({ id }) => id)).size === 7,
     LONG_WAIT,
   );
-  assert.equal((await runners.starts()).filter(({ host }) => host === 'b').length, 1);
-  await runners.untilLogged('b', "differs from the leader's");
+  assert.equal((await runners.readStarts()).filter(({ host }) => host === 'b').length, 1);
+  await runners.waitForLog('b', "differs from the leader's");
 });
 
 test(
@@ -160,11 +162,11 @@ soakTest('with older NATS permissions, the leader runs every hook until they are
   await configure(current.replaceAll(`"${hookRunnerSubject('*')}"`, ''));
   await runners.startRunner('a');
   await runners.startRunner('b');
-  await runners.untilLogged('b', 'NATS does not permit HOOKS_ON_STANDBYS');
+  await runners.waitForLog('b', 'NATS does not permit HOOKS_ON_STANDBYS');
   await runners.send(5);
   assert.deepEqual(await runners.finish(), []);
   await configure(current);
-  await runners.untilStandbys(1);
+  await runners.waitForStandbys(1);
   await runners.hold(4, 4);
   await runners.release();
   assert.deepEqual(await runners.finish(), []);
@@ -175,10 +177,10 @@ soakTest('a standby that is cut off ends its hooks before the leader moves on', 
   await using link = await openProxyLink(Number(new URL(runners.bus.nats.url).port));
   await runners.startRunner('a');
   await runners.startRunner('b', { NATS_URL: `nats://127.0.0.1:${link.port}` });
-  await runners.untilStandbys(1);
+  await runners.waitForStandbys(1);
   const onStandby = (await runners.hold(20, 4)).filter(({ host }) => host === 'b');
   link.stall();
-  await runners.untilLogged('a', 'stopped responding');
+  await runners.waitForLog('a', 'stopped responding');
   assert.deepEqual(
     onStandby.map(({ pid }) => readProcessStartTime(pid)),
     [undefined, undefined],
@@ -192,7 +194,7 @@ for (const host of ['a', 'b'] as const) {
   soakTest(`stopping runner ${host} ends the hooks on the standby, and loses no event`, async () => {
     await using runners = await prepareRunners();
     const started = { a: await runners.startRunner('a'), b: await runners.startRunner('b') };
-    await runners.untilStandbys(1);
+    await runners.waitForStandbys(1);
     const onStandby = (await runners.hold(20, 4)).filter((start) => start.host === 'b');
     await started[host][Symbol.asyncDispose]();
     assert.deepEqual(
@@ -202,6 +204,6 @@ for (const host of ['a', 'b'] as const) {
     await runners.release();
     await runners.startRunner(host);
     assert.deepEqual(await runners.finish(), Array(host === 'a' ? 4 : 2).fill('unknown'));
-    assert.doesNotMatch(await runners.logOf('a'), /stopped responding/u);
+    assert.doesNotMatch(await runners.readLog('a'), /stopped responding/u);
   });
 }

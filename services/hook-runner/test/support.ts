@@ -36,11 +36,11 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
     HOOKS_STATE_DIR: path.join(dir, 'state'),
     HOOKS_GRACE_MS: '100',
     NATS_URL: bus.nats.url,
-    NATS_NKEY_SEED: bus.nkeySeedOf('hook-runner'),
+    NATS_NKEY_SEED: bus.getNkeySeed('hook-runner'),
     OPS_HOST: '127.0.0.1',
     OPS_PORT: '0',
   };
-  const api = await bus.as('pillar-api');
+  const api = await bus.connectAs('pillar-api');
   const logLines: string[] = [];
   const destination = { write: (line: string) => void logLines.push(line) };
   const logger = createLogger({ service: 'hook-runner', level: 'debug', destination });
@@ -52,7 +52,7 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
     hooksDir,
     env,
     logLines,
-    logged: (message: string) =>
+    findLogEntries: (message: string) =>
       logLines
         .map((line) => JSON.parse(line) as Record<string, unknown>)
         .filter(({ msg }) => msg === message),
@@ -61,7 +61,7 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       return stack.use(await createHookRunner(readHookRunnerConfig(mergedEnv), { logger, env: mergedEnv }));
     },
     /** Adds a shell script for an event. The script can write to the file `$OUT`. */
-    async hook(event: HookEventName, name: string, script: string) {
+    async addHook(event: HookEventName, name: string, script: string) {
       const file = path.join(hooksDir, event, name);
       await mkdir(path.dirname(file), { recursive: true });
       // Write synchronously, because a process forked while the file is open would make the hook fail with ETXTBSY.
@@ -69,7 +69,8 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       await chmod(file, 0o755);
     },
     /** Returns the lines that hooks wrote to `$OUT`. */
-    out: async () => (await readFile(path.join(dir, 'out'), 'utf8').catch(() => '')).split('\n').slice(0, -1),
+    readOutput: async () =>
+      (await readFile(path.join(dir, 'out'), 'utf8').catch(() => '')).split('\n').slice(0, -1),
     async publish(type: EventType | string, subject: string, data: object): Promise<CloudEvent> {
       tick += 1;
       const event: CloudEvent = {
@@ -86,12 +87,12 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       };
       const payload = encode(zCloudEvent, event);
       const message = { subject: eventSubject(type as EventType), msgId: eventMsgId(event), payload };
-      const publisher = type.startsWith('key.') ? await bus.as('crypto-kms') : api;
+      const publisher = type.startsWith('key.') ? await bus.connectAs('crypto-kms') : api;
       await publisher.publishDurable(message, startCall(5000));
       return event;
     },
     /** Publishes an event the way pillar-api does for an outside service. */
-    async publishOfService(
+    async publishServiceEvent(
       service: string,
       type: string,
       data: object,
@@ -106,8 +107,8 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       return event;
     },
     /** Returns hook-runner's records in AUDIT, each formatted as `hook status`. */
-    async audited(): Promise<string[]> {
-      const observer = await bus.witness();
+    async readAuditRecords(): Promise<string[]> {
+      const observer = await bus.connectObserver();
       const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
       const records: string[] = [];

@@ -32,7 +32,7 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     flow: metrics.flow,
     gap(subscriber: string, stream: string, missed: number | null) {
       const cause = `they expired or were removed from ${stream} first${missed === null ? ', and the exact number is unknown' : ''}`;
-      metrics.flow('inbox', subscriber).dropped(missed ?? 1, cause);
+      metrics.flow('inbox', subscriber).recordDrops(missed ?? 1, cause);
       warn('gap', { subscriber, stream, missed }, 'events were lost before they reached an inbox');
     },
     countGroup(): Disposable {
@@ -40,7 +40,7 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
       return { [Symbol.dispose]: () => groups.dec() };
     },
     /** Starts a subscriber's series at zero, so that `rate` sees its first event. */
-    serving(subscriber: string) {
+    initSubscriber(subscriber: string) {
       for (const counter of [delivered, deadLetters]) counter.inc({ subscriber }, 0);
     },
     delivered: (subscriber: string, count: number) => delivered.inc({ subscriber }, count),

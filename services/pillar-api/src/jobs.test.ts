@@ -36,7 +36,7 @@ test('listeners are notified of a write that arrives during a poll, without wait
   const deps = {
     config: { changesPollMs: 3_600_000 },
     changes,
-    events: {},
+    telemetry: {},
   };
   await using job = startJob(estateJobs(deps as unknown as JobDeps).streamChanges);
   await job.idle();

@@ -70,12 +70,12 @@ export type JobDeps = {
   rewrap: RewrapWorker;
   generator: ValueGenerator;
   subscriptions: Subscriptions;
-  room: StreamCapacity;
+  streamCapacity: StreamCapacity;
   denials: DenialLimit;
   auditor: Auditor;
   examine: HealthExaminer;
   evidence: StateEvidence;
-  events: Telemetry;
+  telemetry: Telemetry;
   wakeDelivery(): void;
   /** Resolves to true when there is nothing left to do. */
   registerNewAdmin(): Promise<boolean>;
@@ -95,10 +95,10 @@ export type JobName =
 
 export function estateJobs(
   deps: PickDeps<
-    'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'
+    'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'telemetry' | 'generator' | 'memberships'
   >,
 ) {
-  const { config, store, relay, taskStates, changes, events } = deps;
+  const { config, store, relay, taskStates, changes, telemetry } = deps;
   const leases = defineLeases(store, config);
   return {
     // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
@@ -108,25 +108,26 @@ export function estateJobs(
       run: ({ signal }) => relay.publish(signal),
       finish: () => relay.finish(),
       backoff: { firstMs: 100, maxMs: 5000, jitter: [0.5, 1] },
-      countFailure: (error) => events.countRelayFailure(toColonnadeError(error)),
-      logFailure: (error, { retryInMs }) => events.relayFailed({ error: toColonnadeError(error), retryInMs }),
+      countFailure: (error) => telemetry.countRelayFailure(toColonnadeError(error)),
+      logFailure: (error, { retryInMs }) =>
+        telemetry.relayFailed({ error: toColonnadeError(error), retryInMs }),
     },
     // Woken by each write of a task.
     publishTaskStates: {
       everyMs: 1000,
       run: () => taskStates.publish(),
-      logFailure: events.taskStatesFailed,
+      logFailure: telemetry.taskStatesFailed,
     },
     // Woken by each write.
     streamChanges: {
       everyMs: config.changesPollMs,
       run: () => changes.poll(),
-      logFailure: events.changesFailed,
+      logFailure: telemetry.changesFailed,
     },
     beatChangeStreams: {
       everyMs: 15_000,
-      run: () => changes.beat(),
-      logFailure: events.changesFailed,
+      run: () => changes.sendHeartbeats(),
+      logFailure: telemetry.changesFailed,
     },
     // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
     generateValues: {
@@ -135,26 +136,26 @@ export function estateJobs(
       lease: leases.generator,
       run: (round) => deps.generator.run(round),
       backoff: { firstMs: 1000, maxMs: 30_000 },
-      logFailure: (error) => events.jobFailed('generateValues', error),
+      logFailure: (error) => telemetry.jobFailed('generateValues', error),
     },
     // Every process runs this without a lease, because the store rejects a duplicate repair.
     repairMemberships: {
       everyMs: 5000,
       run: () => deps.memberships.run(),
-      logFailure: (error) => events.jobFailed('repairMemberships', error),
+      logFailure: (error) => telemetry.jobFailed('repairMemberships', error),
     },
     measureOutbox: {
       everyMs: 1000,
-      run: () => measureOutbox(store, events),
-      logFailure: (error) => events.jobFailed('measureOutbox', error),
+      run: () => measureOutbox(store, telemetry),
+      logFailure: (error) => telemetry.jobFailed('measureOutbox', error),
     },
   } satisfies JobTable;
 }
 
 export function upkeepJobs(
-  deps: PickDeps<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
+  deps: PickDeps<'config' | 'store' | 'retention' | 'rewrap' | 'telemetry' | 'estate' | 'dateGuard'>,
 ) {
-  const { config, store, retention, rewrap, events } = deps;
+  const { config, store, retention, rewrap, telemetry } = deps;
   const leases = defineLeases(store, config);
   return {
     trimHistory: {
@@ -162,7 +163,7 @@ export function upkeepJobs(
       waitsFirst: true,
       lease: leases.retention,
       run: ({ signal }) => retention.runScheduled(signal),
-      logFailure: (error) => events.historyTrimFailed({ error: toColonnadeError(error) }),
+      logFailure: (error) => telemetry.historyTrimFailed({ error: toColonnadeError(error) }),
     },
     // Woken when a user requests a run. The timer picks up runs that other processes left unfinished.
     rewrapValues: {
@@ -171,27 +172,27 @@ export function upkeepJobs(
       when: () => rewrap.isDue(),
       lease: leases.rewrap,
       run: (round) => rewrap.run(round),
-      logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
+      logFailure: (error) => telemetry.rewrapFailed({ error: toColonnadeError(error) }),
     },
     sweepSignIns: {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.signIns,
       run: () => sweepSignIns(store, deps.dateGuard),
-      logFailure: (error) => events.jobFailed('sweepSignIns', error),
+      logFailure: (error) => telemetry.jobFailed('sweepSignIns', error),
     },
     closeExpiredProposals: {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
       run: () => closeExpiredProposals(deps.estate, deps.dateGuard),
-      logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
+      logFailure: (error) => telemetry.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
       everyMs: 60_000,
       when: () => deps.dateGuard.trustedNowMs() !== undefined,
-      run: () => sweepImports(store, events),
-      logFailure: (error) => events.jobFailed('sweepImports', error),
+      run: () => sweepImports(store, telemetry),
+      logFailure: (error) => telemetry.jobFailed('sweepImports', error),
     },
   } satisfies JobTable;
 }
@@ -199,7 +200,7 @@ export function upkeepJobs(
 /** Every process runs these without a lease, because the store rejects a second deletion. */
 export function expiryJobs(
   config: PillarApiConfig,
-  deps: PickDeps<'estate' | 'auditor' | 'dateGuard' | 'events'>,
+  deps: PickDeps<'estate' | 'auditor' | 'dateGuard' | 'telemetry'>,
 ) {
   const createExpiryJob = (days: number | undefined, find: FindExpired): Job => ({
     everyMs: 3_600_000,
@@ -209,7 +210,7 @@ export function expiryJobs(
       await deleteExpired(deps, find(deps.estate, nowMs - days * 86_400_000), signal);
     },
     backoff: { firstMs: 1000, maxMs: 600_000 },
-    logFailure: (error) => deps.events.jobFailed('deleteExpired', error),
+    logFailure: (error) => deps.telemetry.jobFailed('deleteExpired', error),
   });
   return {
     deleteOldTasks: createExpiryJob(config.tasksKeepDays, findOldTasks),
@@ -218,18 +219,18 @@ export function expiryJobs(
   } satisfies JobTable;
 }
 
-export function identityJobs(deps: PickDeps<'events' | 'registerNewAdmin' | 'recordRetired'>) {
-  const { events } = deps;
+export function identityJobs(deps: PickDeps<'telemetry' | 'registerNewAdmin' | 'recordRetired'>) {
+  const { telemetry } = deps;
   return {
     // Runs until the token is registered.
     registerNewAdmin: {
       run: async () => ((await deps.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
-      logFailure: (error) => events.jobFailed('registerNewAdmin', error),
+      logFailure: (error) => telemetry.jobFailed('registerNewAdmin', error),
     },
     // Runs until every bootstrap token retired at this startup has an audit record.
     recordRetired: {
       run: deps.recordRetired,
-      logFailure: (error) => events.jobFailed('recordRetired', error),
+      logFailure: (error) => telemetry.jobFailed('recordRetired', error),
     },
   } satisfies JobTable;
 }
@@ -237,71 +238,71 @@ export function identityJobs(deps: PickDeps<'events' | 'registerNewAdmin' | 'rec
 export function httpJobs(deps: PickDeps<'denials'>) {
   return {
     // No `logFailure`: the report logs its own failure, along with the number of denials.
-    recordDenials: { everyMs: 1000, run: () => deps.denials.closeIfOver() },
+    recordDenials: { everyMs: 1000, run: () => deps.denials.flushIfDue() },
   } satisfies JobTable;
 }
 
-export function healthJobs(deps: PickDeps<'store' | 'events' | 'examine' | 'evidence'>) {
-  const { store, events } = deps;
+export function healthJobs(deps: PickDeps<'store' | 'telemetry' | 'examine' | 'evidence'>) {
+  const { store, telemetry } = deps;
   return {
     measureTokenEnds: {
       everyMs: 300_000,
-      run: () => updateTokenExpiryMetric(store, events),
-      logFailure: (error) => events.jobFailed('measureTokenEnds', error),
+      run: () => updateTokenExpiryMetric(store, telemetry),
+      logFailure: (error) => telemetry.jobFailed('measureTokenEnds', error),
     },
     // Waits before the first run, because the other services may still be starting.
     measureHealth: {
       everyMs: 60_000,
       waitsFirst: true,
       run: async () => void (await deps.examine(startCall(5000))),
-      logFailure: (error) => events.jobFailed('measureHealth', error),
+      logFailure: (error) => telemetry.jobFailed('measureHealth', error),
     },
     // Looks again sooner while the states of minions are unknown, as they are at startup.
     watchMinionReports: {
       everyMs: 10_000,
       async run({ signal }) {
-        await deps.evidence.look(signal);
+        await deps.evidence.refresh(signal);
         return deps.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
       },
-      logFailure: (error) => events.jobFailed('watchMinionReports', error),
+      logFailure: (error) => telemetry.jobFailed('watchMinionReports', error),
     },
   } satisfies JobTable;
 }
 
 export function eventJobs(
-  deps: PickDeps<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
+  deps: PickDeps<'config' | 'store' | 'subscriptions' | 'telemetry' | 'streamCapacity' | 'wakeDelivery'>,
 ) {
-  const { config, store, subscriptions, events } = deps;
+  const { config, store, subscriptions, telemetry } = deps;
   const leases = defineLeases(store, config);
   return {
     // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
     makeRoom: {
       everyMs: 10_000,
-      run: () => deps.room.make(),
+      run: () => deps.streamCapacity.reclaim(),
       backoff: { firstMs: 100, maxMs: 2000 },
-      logFailure: (error) => events.jobFailed('makeRoom', error),
+      logFailure: (error) => telemetry.jobFailed('makeRoom', error),
     },
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {
       run: () => subscriptions.connect().then(deps.wakeDelivery),
-      ...createFailureReporters(events.delivery),
+      ...createFailureReporters(telemetry.delivery),
     },
     // Lets the other instances notice a lost host, and disconnects those that have gone silent.
     exchangeHeartbeat: {
       everyMs: HEARTBEAT_MS,
       run: subscriptions.heartbeat,
-      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
+      logFailure: (error) => telemetry.jobFailed('exchangeHeartbeat', error),
     },
     // Each round lasts as long as the lease is held, and runs the jobs in subscriptions/jobs.ts.
     deliverEvents: {
       everyMs: 1000,
-      when: () => config.apiRole !== 'api' && subscriptions.deliveryParts() !== undefined,
+      when: () => config.apiRole !== 'api' && subscriptions.getDeliveryDeps() !== undefined,
       lease: toSharedLease(leases.delivery),
       run: ({ signal }) =>
         subscriptions.closeAfter(
-          deliverEvents(subscriptions.deliveryParts() as DeliveryDeps, leases.delivery, signal),
+          deliverEvents(subscriptions.getDeliveryDeps() as DeliveryDeps, leases.delivery, signal),
         ),
-      ...createFailureReporters(events.delivery),
+      ...createFailureReporters(telemetry.delivery),
     },
   } satisfies JobTable;
 }

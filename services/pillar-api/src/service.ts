@@ -21,7 +21,7 @@ export async function createPillarApi(
   const denials = addDenialLimit(base);
   stack.use(base.jobs.start());
   await serveBus(base, api);
-  const url = await serveHttp(base, { events, api, denials });
+  const url = await serveHttp(base, { eventsFeature: events, api, denials });
   const resources = stack.move();
   return { url, announce: { url }, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

@@ -42,10 +42,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
     ...relay,
     ...createPublishTelemetry(logger, metrics),
-    examined: createHealthTelemetry(metrics),
+    healthChecked: createHealthTelemetry(metrics),
     delivery: createDeliveryTelemetry(logger, metrics),
     countRequests: () => sumCounter(requests),
-    answered(fields: {
+    requestAnswered(fields: {
       method: string;
       route: string;
       status: number;
@@ -61,14 +61,14 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
         'request answered',
       );
     },
-    serverError: (error: ColonnadeError) => metrics.flow('http').failed(error),
-    membershipsSettled(changed: number): void {
+    serverError: (error: ColonnadeError) => metrics.flow('http').recordFailure(error),
+    membershipsRepaired(changed: number): void {
       if (changed > 0) logger.info({ changed }, 'repaired rule-based memberships');
     },
     denialSuppressed(fields: { kind: 'address' | 'user' }): void {
       suppressedDenials.inc(fields);
     },
-    suppressedUnrecorded(fields: { total: number; error: unknown }): void {
+    suppressionAuditFailed(fields: { total: number; error: unknown }): void {
       logger.error(
         { total: fields.total, err: fields.error },
         'could not write the audit record for suppressed denials',
@@ -86,10 +86,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     taskWithoutIdentity(fields: { task: string; code: string }): void {
       logger.info(fields, 'a task was created without an identity');
     },
-    faulted(fields: { requestId: string; error: unknown }): void {
+    requestFailed(fields: { requestId: string; error: unknown }): void {
       logger.error({ requestId: fields.requestId, err: fields.error }, 'request failed');
     },
-    busHandled(fields: { endpoint: string; code: string; durationMs: number }): void {
+    busRequestHandled(fields: { endpoint: string; code: string; durationMs: number }): void {
       busRequests.inc({ endpoint: fields.endpoint, code: fields.code });
     },
     historyTrimmed(fields: { removed: number; finished: boolean }): void {
@@ -100,7 +100,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       rewraps.inc({ outcome: 'ok' }, fields.swapped);
       rewraps.inc({ outcome: 'failed' }, fields.failed);
     },
-    rewrapFaulty(fields: { pid: string; code: string; kid: string }): void {
+    rewrapValueFailed(fields: { pid: string; code: string; kid: string }): void {
       logger.warn(fields, 'a stored value cannot be decrypted, so it was not rewrapped');
     },
     rewrapLeft(fields: { left: number }): void {
@@ -112,7 +112,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     rewrapFailed(fields: { error: { code: string } }): void {
       logger.warn({ err: fields.error }, 'stored values could not be rewrapped; retrying');
     },
-    keysReopened(fields: { error: { code: string } }): void {
+    barredKeyInUse(fields: { error: { code: string } }): void {
       logger.warn(
         { err: fields.error },
         'values are stored under a barred key version: lower the minimum version',
@@ -124,7 +124,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     bootstrapped(fields: { tokenId: string }): void {
       logger.info(fields, 'first admin token registered');
     },
-    tokensEndSoon(expiries: readonly { id: string; atMs: number }[]): void {
+    tokensExpiringSoon(expiries: readonly { id: string; atMs: number }[]): void {
       tokenExpiry.reset();
       for (const { id, atMs } of expiries) tokenExpiry.set({ token: id }, atMs / 1000);
     },
@@ -171,7 +171,7 @@ function createPublishTelemetry(logger: Logger, metrics: Metrics) {
     },
     publishesDropped(sender: string, count: number, error: ColonnadeError): void {
       eventsRefused(sender, count, error);
-      metrics.flow('publish', sender).dropped(count, error);
+      metrics.flow('publish', sender).recordDrops(count, error);
       if (count > 1 || dropLogLimiter.take(sender).allowed)
         logger.warn({ sender, count, code: error.code, why: error.message }, 'dropping plain NATS publishes');
     },
@@ -198,11 +198,11 @@ function createRelayTelemetry(logger: Logger, metrics: Metrics) {
     relayFailed(fields: { error: { code: string }; retryInMs: number }): void {
       logger.warn({ err: fields.error, retryInMs: fields.retryInMs }, 'the outbox could not be published');
     },
-    relayLeads(fields: { fence: number | undefined }): void {
+    relayLeaseChanged(fields: { fence: number | undefined }): void {
       leading.set(fields.fence === undefined ? 0 : 1);
       logger.info(fields, fields.fence === undefined ? 'relay lease given up' : 'relay lease taken');
     },
-    outboxSeen(fields: { rows: number; oldestAgeMs: number }): void {
+    outboxMeasured(fields: { rows: number; oldestAgeMs: number }): void {
       rows.set(fields.rows);
       age.set(fields.oldestAgeMs / 1000);
     },

@@ -110,7 +110,7 @@ describe('access control', () => {
   before(async () => {
     // Every route is denied here, several times.
     world = await startApiWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
-    for (const role of ROLES) clients.set(role, await world.as([role]));
+    for (const role of ROLES) clients.set(role, await world.createClient([role]));
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -162,7 +162,7 @@ describe('access control', () => {
   });
 
   test("a token's roles add up, so an editor who can read secrets may submit an encrypted value", async () => {
-    const twoRoleClient = await world.as(['editor', 'secret-reader']);
+    const twoRoleClient = await world.createClient(['editor', 'secret-reader']);
     const created = await sendPlain(twoRoleClient, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 's',
@@ -177,7 +177,7 @@ describe('access control', () => {
   test("only an admin can set a collection's owner", async () => {
     const body = { name: 'c', owner: 'somebody' };
     assertProblem(
-      await sendPlain(await world.as(['editor']), 'POST', '/collections', body),
+      await sendPlain(await world.createClient(['editor']), 'POST', '/collections', body),
       403,
       'forbidden',
     );
@@ -185,7 +185,7 @@ describe('access control', () => {
   });
 
   test('rejects a well-formed token that has the wrong secret, has an unknown ID or has expired', async () => {
-    const { id, token } = await world.tokenOf(['viewer']);
+    const { id, token } = await world.createToken(['viewer']);
     const wrongSecret = randomBytes(32).toString('base64url');
     const expired = `col_${'e'.repeat(16)}_${wrongSecret}`;
     const store = await openSqliteStore({ path: world.storePath });
@@ -235,7 +235,7 @@ describe('access control', () => {
   });
 
   test('a token is shown once, is listed without its secret, and stops working as soon as it is deleted', async () => {
-    const { id, token } = await world.tokenOf(['secret-reader'], 'ann');
+    const { id, token } = await world.createToken(['secret-reader'], 'ann');
     const secret = toPlainBody(
       await sendPlain(world.admin, 'POST', '/pillars', {
         tgt_type: 'root',
@@ -261,7 +261,7 @@ describe('access control', () => {
     await using isolatedWorld = await startApiWorld();
     const bootstrap = isolatedWorld.adminToken.split('_')[1] ?? '';
     assertProblem(await isolatedWorld.admin.send('DELETE', `/tokens/${bootstrap}`), 409, 'conflict');
-    const nextAdmin = await isolatedWorld.as(['admin']);
+    const nextAdmin = await isolatedWorld.createClient(['admin']);
     assert.equal((await nextAdmin.send('DELETE', `/tokens/${bootstrap}`)).status, 204);
     await isolatedWorld.api.restart();
     assertProblem(await isolatedWorld.admin.send('GET', '/masters'), 401, 'unauthorized');
@@ -269,7 +269,7 @@ describe('access control', () => {
   });
 
   test('denials, tokens, masters, reveals and writes are audited with the user, action and outcome', async () => {
-    const viewer = await world.as(['viewer'], 'vera');
+    const viewer = await world.createClient(['viewer'], 'vera');
     const denied = await viewer.send('POST', '/pillars/some/reveal');
     await fetch(new URL('/masters', world.api.url));
     const reason = { 'colonnade-reason': 'New%20site' };
@@ -324,7 +324,7 @@ describe('access control', () => {
 
   test('denials over the limit share one audit record and do not affect other callers', async () => {
     await using isolatedWorld = await startApiWorld({ env: { DENIALS_PER_MINUTE: '3' } });
-    const viewer = await isolatedWorld.as(['viewer'], 'vera');
+    const viewer = await isolatedWorld.createClient(['viewer'], 'vera');
     const sendAnonymous = () => fetch(new URL('/tokens', isolatedWorld.api.url), { method: 'POST' });
     const before = (await readAuditRecords(isolatedWorld.bus)).length;
     const statuses: number[] = [];

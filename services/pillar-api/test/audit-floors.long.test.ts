@@ -84,7 +84,7 @@ describe('with a policy that records nothing', () => {
   test("a forbidden reveal is still audited under the pillar's name, which the caller does not learn", async () => {
     const secret = { tgt_type: 'root', name: 'not_for_viewers', value: 'x', is_secret: true };
     const { pid } = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars', secret));
-    const viewer = await world.as(['viewer'], 'vera');
+    const viewer = await world.createClient(['viewer'], 'vera');
     const reveal = (id: unknown) => sendPlain(viewer, 'POST', `/pillars/${id}/reveal`);
     const [existingResponse, missingResponse] = [
       await reveal(pid),
@@ -131,7 +131,7 @@ describe('with a policy that records nothing', () => {
 
   test("crypto-kms's audit record names the user for whom it encrypted", async () => {
     const user = 'jürgen %0a';
-    const client = await world.as(['editor'], user);
+    const client = await world.createClient(['editor'], user);
     const body = { tgt_type: 'root', name: 'mine', value: 'x', is_secret: true };
     const created = await sendPlain(client, 'POST', '/pillars', body, { 'audit-id': 'sealed-for' });
     assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));

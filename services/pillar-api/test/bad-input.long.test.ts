@@ -34,9 +34,9 @@ describe('bad input is rejected entirely, with a reason', () => {
   before(async () => {
     world = await startApiWorld();
     reader = await openSqliteReader({ path: world.storePath });
-    editor = await world.as(['editor']);
-    viewer = await world.as(['viewer']);
-    spareToken = (await world.tokenOf(['viewer'], 'spare')).token;
+    editor = await world.createClient(['editor']);
+    viewer = await world.createClient(['viewer']);
+    spareToken = (await world.createToken(['viewer'], 'spare')).token;
     await world.admin.call('POST', '/masters', parseValue('{"id":"m1"}'));
     for (const [id, parent] of [
       ['c1', 'null'],

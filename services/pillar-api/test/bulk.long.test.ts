@@ -380,7 +380,7 @@ describe('import, export and search', () => {
   });
 
   test('each kind of record needs its own permission, as do names that are special to Salt', async () => {
-    const { token } = await world.tokenOf(['editor']);
+    const { token } = await world.createToken(['editor']);
     const importWithToken = (body: string) => send('POST', '/import', body, YAML, token);
     assert.equal(
       (await importWithToken('{kind: pillar, tgt_type: root, name: by_editor, value: 1}')).status,
@@ -404,7 +404,7 @@ describe('import, export and search', () => {
     assertRefused(await send('POST', '/import', moved, NDJSON, token), 403, 'forbidden', /secret:reveal/u);
     assertRefused(await send('GET', '/export', undefined, YAML, token), 403, 'forbidden', /secret:reveal/u);
     assert.equal((await send('GET', '/export?secrets=omit', undefined, YAML, token)).status, 200);
-    const viewer = (await world.tokenOf(['viewer'])).token;
+    const viewer = (await world.createToken(['viewer'])).token;
     assertRefused(
       await send('POST', '/import?dry_run=true', '', YAML, viewer),
       403,

@@ -20,7 +20,7 @@ export type ChangeModelMinion = { master: string; id: string; collections: strin
 /** Pillar names are unique, so a minion's merge is simply all the pillars of its collections. */
 export type ChangeModelState = { pillars: ChangeModelPillar[]; minions: ChangeModelMinion[] };
 
-export type RoleRights = { mayReveal(name: string): boolean; mayJoin: boolean };
+export type RoleRights = { canReveal(name: string): boolean; canJoin: boolean };
 
 /** A reference, or a secret identified by its field ID or pid. */
 type Leaf = { pillar: ChangeModelPillar; path: string; tag: string; content: string };
@@ -112,15 +112,17 @@ function mergeAll(before: ChangeModelState, after: ChangeModelState) {
       before.minions.find((candidate) => getMinionKey(candidate) === getMinionKey(minion)) ?? removedMinion;
     return {
       key: getMinionKey(previousMinion ?? minion),
-      had: merge(before, previousMinion),
-      has: merge(after, minion),
+      previous: merge(before, previousMinion),
+      current: merge(after, minion),
     };
   });
 }
 
 /** Returns the minions whose merge worked before and fails now. */
 export function findNewlyFailing(before: ChangeModelState, after: ChangeModelState): string[] {
-  return mergeAll(before, after).flatMap(({ key, had, has }) => (isBroken(has) && !isBroken(had) ? key : []));
+  return mergeAll(before, after).flatMap(({ key, previous, current }) =>
+    isBroken(current) && !isBroken(previous) ? key : [],
+  );
 }
 
 /** Returns each minion's changed paths and their new values, skipping minions whose merge fails before or after. */
@@ -143,8 +145,12 @@ export function diffMergedPillars(
     const keys = Object.keys({ ...(previous as object), ...current });
     return keys.flatMap((key) => diff(Object(previous)[key], Object(current)[key], [...path, key]));
   };
-  const validMerges = mergeAll(before, after).filter(({ had, has }) => !isBroken([had, has]));
-  return new Map(validMerges.map(({ key, had, has }) => [key, Object.fromEntries(diff(had, has, []))]));
+  const validMerges = mergeAll(before, after).filter(
+    ({ previous, current }) => !isBroken([previous, current]),
+  );
+  return new Map(
+    validMerges.map(({ key, previous, current }) => [key, Object.fromEntries(diff(previous, current, []))]),
+  );
 }
 
 /** Returns the members of a collection that a change removes, and those whose pillar or memberships it changes. */
@@ -176,7 +182,7 @@ export function createSecretLeakCheck(): (
 ) => void {
   /** The last known locations of each secret. */
   const lastSeen = new Map<string, Leaf[]>();
-  return (before, after, { mayReveal, mayJoin }) => {
+  return (before, after, { canReveal, canJoin }) => {
     const previousLeaves = before.pillars.flatMap(listLeaves);
     const secrets = previousLeaves.filter(({ tag }) => tag === '!sealed');
     for (const [secretId, leaves] of Map.groupBy(secrets, ({ content }) => content))
@@ -194,7 +200,7 @@ export function createSecretLeakCheck(): (
         continue;
       for (const source of leaf.tag === '!sealed' ? knownLeaves : resolve(leaf, after.pillars))
         assert.ok(
-          mayReveal(source.pillar.name),
+          canReveal(source.pillar.name),
           `${describeLocation(source)} has leaked to ${describeLocation(leaf)}`,
         );
     }
@@ -203,7 +209,7 @@ export function createSecretLeakCheck(): (
         before.minions.find((candidate) => candidate.master === master && candidate.id === id)?.collections ??
         [];
       assert.ok(
-        mayJoin || collections.every((collection) => previousCollections.includes(collection)),
+        canJoin || collections.every((collection) => previousCollections.includes(collection)),
         `${master}/${id} is a new reader`,
       );
     }

@@ -27,10 +27,10 @@ import {
 import { type ApiWorld, readStream, sendPlain, toPlainBody } from './support.ts';
 
 export const RIGHTS_BY_ROLE = {
-  admin: { mayReveal: () => true, mayJoin: true },
-  editor: { mayReveal: () => false, mayJoin: true },
-  narrow: { mayReveal: (name) => name.startsWith('app_'), mayJoin: false },
-  ofMinions: { mayReveal: () => false, mayJoin: false },
+  admin: { canReveal: () => true, canJoin: true },
+  editor: { canReveal: () => false, canJoin: true },
+  narrow: { canReveal: (name) => name.startsWith('app_'), canJoin: false },
+  ofMinions: { canReveal: () => false, canJoin: false },
 } satisfies Record<string, RoleRights>;
 type Role = keyof typeof RIGHTS_BY_ROLE;
 
@@ -89,7 +89,7 @@ export type ChangeStep = {
 /** The outcome that a preview predicted. A change that would write nothing has no effects. */
 type Prediction = { isAccepted: boolean; effects?: Effects | undefined };
 type ProposalPlan = { effects?: Effects; digest?: string };
-type StepResult = { isAccepted: boolean; mayBreak: boolean; foreseen: Prediction };
+type StepResult = { isAccepted: boolean; canBreak: boolean; prediction: Prediction };
 
 export const arbitraryStep: fc.Arbitrary<ChangeStep> = fc.record({
   role: fc.constantFrom<Role>('admin', 'editor', 'editor', 'narrow', 'ofMinions'),
@@ -134,11 +134,11 @@ const MOVE_STEPS = (['issue', 'main'] as const).flatMap((name) => [
 export async function createClients(world: ApiWorld): Promise<Record<Role, ApiClient>> {
   return {
     admin: world.admin,
-    editor: await world.as(['editor']),
-    narrow: await world.scoped(
+    editor: await world.createClient(['editor']),
+    narrow: await world.createScopedClient(
       ['editor', 'secret-reader'].map((role) => ({ role, name_prefixes: ['app_'] })),
     ),
-    ofMinions: await world.scoped([{ role: 'editor', tgt_types: ['minion'] }], 'remover'),
+    ofMinions: await world.createScopedClient([{ role: 'editor', tgt_types: ['minion'] }], 'remover'),
   };
 }
 
@@ -162,13 +162,13 @@ export async function checkRandomChanges(
       const toComparableState = (state: ChangeModelState) =>
         isRestore ? withCiphertexts(context, state) : state;
       const comparableBefore = await toComparableState(before);
-      const { isAccepted, mayBreak, foreseen: prediction } = await scenario.take(step, clients[step.role]);
+      const { isAccepted, canBreak, prediction } = await scenario.runStep(step, clients[step.role]);
       const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
       const isDeletion = isAccepted && step.kind === 'renameMinion';
       assert.equal(hookRuns.length - hooksBefore, Number(isDeletion), 'the hooks run once for each deletion');
       assertNoLeaks(before, after, RIGHTS_BY_ROLE[step.role]);
-      if (!mayBreak)
+      if (!canBreak)
         assert.deepEqual(findNewlyFailing(before, after), [], 'a door that refuses has broken a merge');
       assert.equal(prediction.isAccepted, isAccepted, 'the preview and the write disagree');
       if (isAccepted) assertEffects(comparableBefore, await toComparableState(after), prediction.effects);
@@ -384,7 +384,7 @@ export async function createScenario(
       const { isAccepted } = isApplied
         ? await attempt('POST', `/proposals/${id}/apply`)
         : await attempt(method, path + (way === 'emergency' ? '?emergency=true' : query), body, headers);
-      return { isAccepted, mayBreak: isForced || isMinionChange, foreseen: { ...prediction, effects } };
+      return { isAccepted, canBreak: isForced || isMinionChange, prediction: { ...prediction, effects } };
     };
     const write = async (outline: unknown): Promise<StepResult> => {
       // An import would create a second pillar with the name of a deleted one.
@@ -393,7 +393,7 @@ export async function createScenario(
       const record = { kind: 'pillar', ...inCollection(last.tgt_id), name: last.name, outline };
       const prediction = await importRecord(client, record, '&dry_run=true&effects=true');
       const { isAccepted } = await runWithClockCheck(() => importRecord(client, record));
-      return { isAccepted, mayBreak: true, foreseen: prediction };
+      return { isAccepted, canBreak: true, prediction };
     };
     switch (kind) {
       case 'write':
@@ -442,7 +442,7 @@ export async function createScenario(
         return await send('DELETE', ownerUrl);
     }
   }
-  return { guarded: ids[1], read, clock: () => clock, take: runStep, end };
+  return { guarded: ids[1], read, clock: () => clock, runStep, end };
 }
 
 async function importRecord(client: ApiClient, record: object, query = ''): Promise<Prediction> {

@@ -11,7 +11,7 @@ import {
 } from './support.ts';
 
 type Event = { name: string; id: string; data: { clock?: number; changed?: string[]; code?: string } };
-type Listener = AsyncDisposable & { events: Event[]; ended: Promise<void>; auditId: string | null };
+type Listener = AsyncDisposable & { events: Event[]; done: Promise<void>; auditId: string | null };
 
 /** Reads server-sent events from a real connection as they arrive. */
 async function listen(url: string, token: string, lastEventId?: string): Promise<Listener> {
@@ -36,7 +36,7 @@ async function listen(url: string, token: string, lastEventId?: string): Promise
   const done = read().catch(() => {});
   return {
     events,
-    ended: done,
+    done,
     auditId: response.headers.get('audit-id'),
     async [Symbol.asyncDispose]() {
       stop.abort();
@@ -136,7 +136,7 @@ describe('the change stream', () => {
   });
 
   test('a caller may have eight streams, and closing one frees its slot', async () => {
-    const { token } = await world.tokenOf(['viewer'], 'greedy');
+    const { token } = await world.createToken(['viewer'], 'greedy');
     await using stack = new AsyncDisposableStack();
     for (let i = 0; i < 8; i += 1) stack.use(await listen(world.api.url, token));
     const openStream = () =>
@@ -168,7 +168,7 @@ describe('the change stream', () => {
     await using reader = await listen(third.url, world.adminToken);
     await waitUntil(() => reader.events.length > 0);
     await third.kill('SIGTERM');
-    await reader.ended;
+    await reader.done;
     assert.deepEqual(reader.events.at(-1)?.data, { code: 'unavailable' });
   });
 });

@@ -160,11 +160,11 @@ describe('collections with a rule', () => {
   });
 
   test('setting a rule needs permissions on all minions, because it can select any of them', async () => {
-    const scopedEditor = await world.scoped([{ role: 'editor', collections: ['debian'] }]);
+    const scopedEditor = await world.createScopedClient([{ role: 'editor', collections: ['debian'] }]);
     assertProblem(await setRule('debian', DEBIAN, scopedEditor), 403, 'forbidden');
-    const viewer = await world.as(['viewer']);
+    const viewer = await world.createClient(['viewer']);
     assertProblem(await setRule('debian', DEBIAN, viewer), 403, 'forbidden');
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     assert.equal((await setRule('debian', DEBIAN, editor)).status, 200);
   });
 

@@ -9,8 +9,9 @@ export async function serveFakeHooks({ bus }: ApiWorld): Promise<string[]> {
     subjects.push(subject);
     return { status: 'ok' as const, results: [], not_run: [] };
   });
-  await (await bus.as('hook-runner')).serve({ name: 'hook-runner', version: '0.0.0', description: 'test' }, [
-    run,
-  ]);
+  await (await bus.connectAs('hook-runner')).serve(
+    { name: 'hook-runner', version: '0.0.0', description: 'test' },
+    [run],
+  );
   return subjects;
 }

@@ -343,7 +343,7 @@ describe('the estate over HTTP', () => {
       fetched.ancestors.map((ancestor) => ancestor.id),
       ['c1', 'c2'],
     );
-    const child = await sendPlain(await world.as(['editor'], 'ed'), 'POST', '/collections', {
+    const child = await sendPlain(await world.createClient(['editor'], 'ed'), 'POST', '/collections', {
       id: 'c4',
       name: 'x',
       parent_id: 'c3',
@@ -372,7 +372,7 @@ describe('the estate over HTTP', () => {
         .status,
       204,
     );
-    const other = await sendPlain(await world.as(['editor'], 'ed'), 'POST', '/collections', {
+    const other = await sendPlain(await world.createClient(['editor'], 'ed'), 'POST', '/collections', {
       name: 'of ed',
     });
     const crossOwnerMove = await sendPlain(
@@ -509,7 +509,7 @@ describe('the estate over HTTP', () => {
   });
 
   test('an explanation that is too large for a message suggests an alternative that works', async () => {
-    const merger = await world.bus.as('pillar-merger');
+    const merger = await world.bus.connectAs('pillar-merger');
     const target = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
     const created = toPlainBody(await create({ tgt_type: 'root', name: 'large', value: 1 }));
     const keys = ['open', 'secret'].map((name) => ({

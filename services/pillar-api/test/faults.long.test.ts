@@ -33,7 +33,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     return (await reader.snapshot(emptyQuery)).clock.tick;
   };
   const resizeAuditStream = async (maxAuditBytes: number) => {
-    const provisioner = await world.bus.as('provisioner');
+    const provisioner = await world.bus.connectAs('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes, replicas: 1 });
   };
 
@@ -42,7 +42,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
    * @returns a function that waits for a request to this endpoint
    */
   const stopKms = async ({ subject }: { subject: string }) => {
-    const observer = await world.bus.witness();
+    const observer = await world.bus.connectObserver();
     const requests = observer.subscribe(subject);
     await observer.flush();
     await world.kms.kill('SIGSTOP');
@@ -50,7 +50,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   };
 
   test('without crypto-kms, secrets, tokens and keys return 503 and everything else keeps working', async () => {
-    const { id } = await world.tokenOf(['secret-reader']);
+    const { id } = await world.createToken(['secret-reader']);
     await world.kms.kill('SIGKILL');
     const before = await readTick();
     for (const response of [
@@ -129,7 +129,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   });
 
   test('events that cannot be published wait and fail readiness until they can', async () => {
-    const provisioner = await world.bus.as('provisioner');
+    const provisioner = await world.bus.connectAs('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 1, maxAuditBytes: 16 * MIB, replicas: 1 });
     assert.equal((await createPlain('waiting')).status, 201);
     await waitFor('the backlog to show', async () => (await fetchReadyStatus()) === 503);

@@ -84,7 +84,7 @@ describe('pillar-api with mutated input', () => {
       pillars: [],
     });
     const { identity } = toPlainBody(created) as { identity: { token: string } };
-    const viewer = (await world.tokenOf(['viewer'])).token;
+    const viewer = (await world.createToken(['viewer'])).token;
     const usedEnrollment = await createEnrollment();
     const enrolled = toPlainBody(
       await createApiClient(world.api.url, usedEnrollment).send('POST', '/identity/enrol'),
@@ -112,7 +112,7 @@ describe('pillar-api with mutated input', () => {
   });
 
   test('accepts an encrypted value only if it decrypts for that exact pillar', async () => {
-    const bus = await world.bus.as('pillar-api');
+    const bus = await world.bus.connectAs('pillar-api');
     const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
     const sealRequests = ['given', 'other'].map((name) => ({
       context: { tgt_type, tgt_id, pillarenv, name },

@@ -10,11 +10,11 @@ test('a replica reports the value that another one could not generate', async ()
     const response = await sendPlain(world.admin, method, url, body, headers);
     assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
   };
-  await otherHealth.report();
+  await otherHealth.fetchReport();
   await send('POST', '/masters', { id: 'east' });
   const outline = { '!generate': { type: 'password', per: 'minion' } };
   await send('POST', '/pillars', { tgt_type: 'root', name: 'agent', outline });
   await world.kms.kill('SIGKILL');
   await send('PUT', '/masters/east/minions/web-1', { collections: [] }, { 'if-none-match': '*' });
-  await otherHealth.untilNamed('generated', /1 generated value of .* cannot be created/u);
+  await otherHealth.waitForFinding('generated', /1 generated value of .* cannot be created/u);
 });

@@ -116,7 +116,7 @@ describe('the history of a pillar', () => {
   test('an editor can replace a secret under the same pid, and a restore brings back the old value', async () => {
     const created = await create(nextName(), 'old-secret', { is_secret: true });
     const pid = getPid(created);
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     assertProblem(await postAction(pid, 'replace', { value: 'x' }), 428, 'precondition_required');
     const replaced = await postAction(pid, 'replace', { value: 'new-secret' }, requireEtag(created), editor);
     assert.deepEqual(
@@ -210,7 +210,7 @@ describe('the history of a pillar', () => {
     const [name, otherName] = [nextName(), nextName()];
     const created = await create(name, { v: 1 });
     const pid = getPid(created);
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     const renamed = await postAction(pid, 'rename', { name: otherName }, requireEtag(created), editor);
     assert.deepEqual(
       [renamed.status, toPlainBody(renamed).name, toPlainBody(renamed).pid],
@@ -265,13 +265,13 @@ describe('the history of a pillar', () => {
     const target = { tgt_type: 'minion', minion_id: 'holder', master: 'm1' };
     const created = await create(name, 'moving-secret', { ...target, is_secret: true });
     const pid = getPid(created);
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     for (const [verb, body] of [
       ['move', { tgt_type: 'root' }],
       ['rename', { name: 'z' }],
     ] as const)
       assertProblem(await postAction(pid, verb, body, requireEtag(created), editor), 403, 'forbidden');
-    const revealingEditor = await world.as(['editor', 'secret-reader']);
+    const revealingEditor = await world.createClient(['editor', 'secret-reader']);
     const moved = await postAction(pid, 'move', { tgt_type: 'root' }, requireEtag(created), revealingEditor);
     assert.deepEqual(
       [moved.status, toPlainBody(moved).value],
@@ -295,7 +295,7 @@ describe('the history of a pillar', () => {
     assert.equal(restored.status, 200, JSON.stringify(toPlainBody(restored)));
     assert.equal(await reveal(pid), 'moving-secret');
     const traces = await scanFolderForSecrets(world.dir, ['moving-secret', 'later-secret']);
-    assert.deepEqual(traces.traces, []);
+    assert.deepEqual(traces.leaks, []);
   });
 
   test('a minion moves to another master atomically, with its secrets re-encrypted', async () => {
@@ -306,7 +306,7 @@ describe('the history of a pillar', () => {
     const plainPillar = await create('motd', 'hi', target);
     const move = (client = world.admin, etag = requireEtag(minion), master = 'm2') =>
       sendPlain(client, 'POST', '/masters/m1/minions/nomad/move', { master }, { 'if-match': etag });
-    assertProblem(await move(await world.as(['editor'])), 403, 'forbidden');
+    assertProblem(await move(await world.createClient(['editor'])), 403, 'forbidden');
     assertProblem(await move(world.admin, requireEtag(minion), 'm9'), 422, 'unknown_master');
     assertProblem(await move(world.admin, requireEtag(minion), 'm1'), 409, 'conflict');
     assertProblem(await move(world.admin, requireEtag(plainPillar)), 412, 'precondition_failed');
@@ -371,14 +371,14 @@ describe('the history of a pillar', () => {
     const created = await create(nextName(), 'purge-me-0000001');
     const pid = getPid(created);
     assertProblem(
-      await postAction(pid, 'purge', undefined, requireEtag(created), await world.as(['editor'])),
+      await postAction(pid, 'purge', undefined, requireEtag(created), await world.createClient(['editor'])),
       403,
       'forbidden',
     );
     assertProblem(await postAction(pid, 'purge'), 428, 'precondition_required');
-    assert.ok((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).traces.length > 0);
+    assert.ok((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).leaks.length > 0);
     assert.equal((await postAction(pid, 'purge', undefined, requireEtag(created))).status, 204);
-    assert.deepEqual((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).traces, []);
+    assert.deepEqual((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).leaks, []);
     for (const path of ['', '/versions', '/diff?from=1'])
       assertProblem(await get(`/pillars/${pid}${path}`), 404, 'not_found');
     assertProblem(await restoreDeleted(pid, getClock(created)), 404, 'not_found');
@@ -389,12 +389,12 @@ describe('the history of a pillar', () => {
   });
 
   test('retention reports its settings, and removes older versions on request', async () => {
-    const settings = toPlainBody(await get('/history/retention', await world.as(['viewer'])));
+    const settings = toPlainBody(await get('/history/retention', await world.createClient(['viewer'])));
     assert.deepEqual(settings, { keep_versions: 3, keep_days: null, run_ms: 0 });
     let pillar = await create(nextName(), 0);
     for (let i = 1; i < 6; i += 1) pillar = await put(pillar, i);
     assertProblem(
-      await sendPlain(await world.as(['editor']), 'POST', '/history/retention'),
+      await sendPlain(await world.createClient(['editor']), 'POST', '/history/retention'),
       403,
       'forbidden',
     );
@@ -464,7 +464,7 @@ describe('the history of a pillar', () => {
         restoreClock,
         {},
         requireEtag(preview),
-        await world.as(['editor']),
+        await world.createClient(['editor']),
       );
       assert.equal(restored.status, 200, JSON.stringify(toPlainBody(restored)));
       assert.deepEqual(await fetchValues('s1'), originalValues);
@@ -501,7 +501,7 @@ describe('the history of a pillar', () => {
       assertProblem(await restore('s2', 1e9, { dry_run: true }), 422, 'unprocessable', 'at');
       assertProblem(await restore('s2', 'yesterday', { dry_run: true }), 422, 'unprocessable');
       assertProblem(
-        await restore('s2', restoreClock, { dry_run: true }, undefined, await world.as(['viewer'])),
+        await restore('s2', restoreClock, { dry_run: true }, undefined, await world.createClient(['viewer'])),
         403,
         'forbidden',
       );

@@ -99,7 +99,7 @@ test('is listed with the other key, and its tokens stay valid after a manual rot
 test('encrypts no stored values, and only an admin can change it', async () => {
   assertProblem(await post('/keys/identity/rewrap'), 404, 'not_found');
   assertProblem(await world.admin.send('GET', '/keys/identity/rewrap'), 404, 'not_found');
-  const editor = await world.as(['editor', 'secret-reader'], 'ann');
+  const editor = await world.createClient(['editor', 'secret-reader'], 'ann');
   assertProblem(await sendPlain(editor, 'POST', '/keys/identity/rotate'), 403, 'forbidden');
   assertProblem(await post('/keys/other/rotate'), 404, 'not_found');
   assert.equal((await fetchVersions()).length, 2);

@@ -48,9 +48,9 @@ describe('workload identities', () => {
       // These tests cause many denials.
       env: { DENIALS_PER_MINUTE: '1000' },
     });
-    ann = await world.as(['editor', 'secret-reader'], 'ann');
-    eve = await world.as(['editor'], 'eve');
-    bob = await world.as(['editor', 'secret-reader'], 'bob');
+    ann = await world.createClient(['editor', 'secret-reader'], 'ann');
+    eve = await world.createClient(['editor'], 'eve');
+    bob = await world.createClient(['editor', 'secret-reader'], 'bob');
     for (const id of ['m1', 'm2']) await sendPlain(world.admin, 'POST', '/masters', { id });
     const ifNoneMatch = { 'if-none-match': '*' };
     await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, ifNoneMatch);
@@ -153,7 +153,7 @@ describe('workload identities', () => {
     assert.equal(await fetchStatus({ authorization, 'x-colonnade-token': otherToken }), 401);
     assert.equal(await fetchStatus({ authorization: 'Basic eDp5', 'x-colonnade-token': token }), 401);
     assert.equal(await fetchStatus({ 'x-colonnade-token': `Bearer ${token}` }), 401);
-    const viewer = await world.tokenOf(['viewer'], 'vic');
+    const viewer = await world.createToken(['viewer'], 'vic');
     const whoami = await fetch(new URL('/whoami', world.api.url), {
       headers: { 'x-colonnade-token': viewer.token },
     });
@@ -305,7 +305,7 @@ describe('workload identities', () => {
   });
 
   test('a task created with an API token that predates identities has none, and repeating a request issues another', async () => {
-    const old = await world.tokenOf(['editor', 'secret-reader'], 'old');
+    const old = await world.createToken(['editor', 'secret-reader'], 'old');
     const file = path.join(world.dir, 'kms', 'readers', `${old.id}.json`);
     const reader = JSON.parse(await readFile(file, 'utf8')) as { rights: string[] };
     assert.deepEqual(reader.rights, ['reveal', 'task']);

@@ -28,7 +28,7 @@ export const inProcess: typeof startService = async ({ name, logFile, ...options
     },
     kill: failWithoutProcess,
     restart: failWithoutProcess,
-    endedByItself: failWithoutProcess,
+    waitForUnexpectedExit: failWithoutProcess,
     [Symbol.asyncDispose]: () => running[Symbol.asyncDispose](),
   };
 };

@@ -73,7 +73,7 @@ test('the store, state folder and root key together restore every secret on an e
         KMS_STATE_DIR: toRestorePath('kms'),
         OPS_PORT: '0',
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
+        NATS_NKEY_SEED: bus.getNkeySeed('crypto-kms'),
       },
     });
   };
@@ -93,7 +93,7 @@ test('the store, state folder and root key together restore every secret on an e
       DELETION_HOOKS: 'off',
       NATS_URL: bus.nats.url,
       REWRAP_RUN_MS: '0',
-      NATS_NKEY_SEED: bus.nkeySeedOf('pillar-api'),
+      NATS_NKEY_SEED: bus.getNkeySeed('pillar-api'),
     },
   });
   const admin = createApiClient(api.url, adminToken);

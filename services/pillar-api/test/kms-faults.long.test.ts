@@ -52,7 +52,7 @@ describe('a key service that returns wrong responses', () => {
   let createFaultyKms: (subject: string, fault: Fault) => Kms;
   before(async () => {
     world = await startApiWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
-    const bus = await world.bus.as('pillar-api');
+    const bus = await world.bus.connectAs('pillar-api');
     healthyKms = createKms(bus);
     createFaultyKms = (subject, fault) =>
       createKms({
@@ -67,7 +67,7 @@ describe('a key service that returns wrong responses', () => {
 
   const newCall = () => startCall(10_000);
   const buildPrincipal = () => ({
-    granted: createGrantSigner({
+    withGrant: createGrantSigner({
       token: world.adminToken,
       sub: 'bootstrap-admin',
       tokenId: world.adminToken.split('_')[1] ?? '',

@@ -252,7 +252,7 @@ describe('the lifecycle of a minion', () => {
   test('a request without credentials or estate-wide permission produces no event', async () => {
     const before = (await readFailures()).length;
     assert.equal((await post('{', {}, 'col_0000000000000000_nobody')).status, 401);
-    const { token: viewer } = await world.tokenOf(['viewer']);
+    const { token: viewer } = await world.createToken(['viewer']);
     assert.equal((await post('{', {}, viewer)).status, 403);
     const scopedUser = { sub: 'part', scoped_roles: [{ role: 'editor', tgt_types: ['minion'] }] };
     const { token } = toPlainBody(await sendPlain(world.admin, 'POST', '/tokens', scopedUser)) as {
@@ -265,7 +265,7 @@ describe('the lifecycle of a minion', () => {
   });
 
   test('over the per-minute limit, a caller gets the same response but no event is produced', async () => {
-    const { token } = await world.tokenOf(['editor'], 'noisy');
+    const { token } = await world.createToken(['editor'], 'noisy');
     const maxPerMinute = LIMITS.failedInventoriesPerMinute;
     const before = (await readFailures()).length;
     const startMs = performance.now();
@@ -294,7 +294,7 @@ describe('the lifecycle of a minion', () => {
     const unknown = { master: 'nowhere', minion_id: 'x' };
     const response = await sendPlain(world.admin, 'POST', '/inventories', unknown);
     assert.equal(toPlainBody(response).code, 'unknown_master');
-    const scoped = await world.scoped([{ role: 'editor', tgt_types: ['collection'] }]);
+    const scoped = await world.createScopedClient([{ role: 'editor', tgt_types: ['collection'] }]);
     assertProblem(await send('web-9', FACTS, scoped), 403, 'forbidden');
     assertProblem(await send('web-9', { bad: true }, scoped), 422, 'unprocessable');
     assertProblem(await send('last', { bad: true }), 422, 'unprocessable');
@@ -349,7 +349,7 @@ describe('a deletion', () => {
         HOOKS_DIR: path.join(world.dir, 'hooks.d'),
         HOOKS_STATE_DIR: path.join(world.dir, 'hooks'),
         NATS_URL: world.bus.nats.url,
-        NATS_NKEY_SEED: world.bus.nkeySeedOf('hook-runner'),
+        NATS_NKEY_SEED: world.bus.getNkeySeed('hook-runner'),
         OPS_HOST: '127.0.0.1',
         OPS_PORT: '0',
       },

@@ -49,7 +49,7 @@ async function openRepair(t: TestContext) {
   assert.deepEqual((await run()).byRule, ['', 'db', 'db']);
   // Let it see its own writes.
   await run();
-  return { write, submit, run, ask: repair.ask };
+  return { write, submit, run, ask: repair.requestFullCheck };
 }
 
 test('it finishes a rule that was set, changed, changed back or removed', async (t) => {

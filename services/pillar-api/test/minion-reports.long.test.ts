@@ -15,7 +15,7 @@ const world = await startApiWorld();
 after(() => world[Symbol.asyncDispose]());
 await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
 await sendPlain(world.admin, 'PUT', WEB, { collections: [] }, { 'if-none-match': '*' });
-const merger = await world.bus.as('pillar-merger');
+const merger = await world.bus.connectAs('pillar-merger');
 
 function reportFailure() {
   const failure = { fault: 'data', code: 'internal', reason: CAUSE } as const;
@@ -33,23 +33,30 @@ test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes re
   await nats.restart();
   await world.api.restart();
 
-  const { lines, untilNamed } = createHealthClient(world.api.url, world.adminToken);
-  const runner = await world.bus.as('hook-runner');
+  const { fetchProblemText, waitForFinding } = createHealthClient(world.api.url, world.adminToken);
+  const runner = await world.bus.connectAs('hook-runner');
   const requestTotals = () => runner.request(estateTotals, {}, startCall(30_000));
   await requestTotals();
-  await untilNamed('minion_states', /The states of minions are unknown\. NATS refuses .* colonnade\.conf/u);
+  await waitForFinding(
+    'minion_states',
+    /The states of minions are unknown\. NATS refuses .* colonnade\.conf/u,
+  );
   await requestTotals();
 
   await writeFile(file, current);
   process.kill(nats.pid, 'SIGHUP');
   await waitFor('a report to be taken', reportFailure, LONG_WAIT);
   assert.equal(toPlainBody(await world.admin.call('GET', WEB)).state, 'failed');
-  await waitFor('the problem to clear', async () => !/NATS refuses/u.test(await lines()), LONG_WAIT);
+  await waitFor(
+    'the problem to clear',
+    async () => !/NATS refuses/u.test(await fetchProblemText()),
+    LONG_WAIT,
+  );
 });
 
 test('a scoped role sees that a minion failed, but not the pillars that the cause names', async () => {
   await reportFailure();
-  const scoped = await world.scoped([{ role: 'viewer', name_prefixes: ['app_'] }]);
+  const scoped = await world.createScopedClient([{ role: 'viewer', name_prefixes: ['app_'] }]);
   for (const url of [WEB, '/minions', '/masters/m1/minions?state=failed']) {
     const responseText = JSON.stringify(toPlainBody(await scoped.call('GET', url)), (_, value) =>
       typeof value === 'bigint' ? Number(value) : value,
@@ -57,6 +64,6 @@ test('a scoped role sees that a minion failed, but not the pillars that the caus
     assert.match(responseText, /"state":"failed"/u);
     assert.doesNotMatch(responseText, /payroll/u);
   }
-  const viewer = await world.as(['viewer']);
+  const viewer = await world.createClient(['viewer']);
   assert.deepEqual(toPlainBody(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });
 });

@@ -21,7 +21,7 @@ let editor: ApiUser;
 let reader: ApiUser;
 before(async () => {
   world = await startApiWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
-  admin = { ...(await world.tokenOf(['admin'])), url: world.api.url };
+  admin = { ...(await world.createToken(['admin'])), url: world.api.url };
   editor = await createToken(admin, 'editor', 'editor');
   reader = await createToken(admin, 'reader', 'secret-reader');
   await sendOk(admin, 'PUT /review', { enabled: true });

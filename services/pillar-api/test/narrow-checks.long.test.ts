@@ -175,7 +175,7 @@ async function describeEffects(store: EstateStore, references: ReferenceCache, m
   const warnings: string[] = [];
   const effects = await findEffects(store, references, mutations, {
     schemas,
-    suspectsAll: true,
+    checksAllPillars: true,
     onWarnings: (newWarnings) => warnings.push(...newWarnings.map(({ detail }) => detail)),
     onCoverage(lookup) {
       getCoverage = lookup;
@@ -217,15 +217,15 @@ async function countBroken(store: EstateStore): Promise<number> {
       const options = {
         facts: buildMinionFacts('m', minionRecord.id),
         grains,
-        supposesGenerated: true,
-        mostFaults: 100,
+        assumeGenerated: true,
+        maxProblems: 100,
       };
       const resolver = createOutlineResolver(
         (pillarName) => keys.find((key) => key.name === pillarName),
         options,
       );
       for (const key of keys) resolver.resolve(key.name);
-      problemCount += resolver.faults.length;
+      problemCount += resolver.problems.length;
     }
     count += Math.min(problemCount, 1);
   }
@@ -331,11 +331,11 @@ test('the narrow checks find exactly what the full ones do, while another proces
 });
 
 /** Counts the rows that are read through a store or its views. A list that was returned before is not read again. */
-function countRows<T extends object>(source: T, tally: { rows: number; known: WeakSet<object> }): T {
+function countRows<T extends object>(source: T, tally: { rows: number; seen: WeakSet<object> }): T {
   const count = (result: unknown): unknown => {
-    if (typeof result !== 'object' || result === null || tally.known.has(result)) return result;
+    if (typeof result !== 'object' || result === null || tally.seen.has(result)) return result;
     if ('pages' in result) return countRows(result, tally);
-    tally.known.add(result);
+    tally.seen.add(result);
     const rows = 'rows' in result ? result.rows : result;
     tally.rows += Array.isArray(rows) ? rows.length : rows instanceof Map ? rows.size : 1;
     return result;
@@ -376,7 +376,7 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
     ]);
   }
   await estate.write([putProtection('all')]);
-  const tally = { rows: 0, known: new WeakSet() };
+  const tally = { rows: 0, seen: new WeakSet() };
   const store = countRows(estate.store, tally);
   const references = createReferenceCache(store);
   const checkReferences = createBrokenReferenceCheck(store, references);

@@ -51,7 +51,7 @@ async function growHistory(store: EstateStore, pids: readonly string[], rounds: 
   const list = async (span: typeof ALL_TIME, length: number) =>
     assert.equal((await listRecentChanges(store, SCOPES, span, FIRST_PAGE)).rows.length, length);
   const explain = async (at: number | string) => {
-    const marks = await (await openPastView(store, at, SCOPES)).scope('base');
+    const marks = await (await openPastView(store, at, SCOPES)).readScope('base');
     assert.deepEqual(
       marks.map((mark) => mark.tick),
       pids.map(() => tick),
@@ -158,7 +158,7 @@ for (const { name, open, pillars, skip } of STORES) {
         ({ op, pillarenv }) => op !== 'delete' && pillarenv === 'base',
       );
       assert.deepEqual(
-        (await (await openPastView(store, tick, SCOPES)).scope('base')).map(formatVersion),
+        (await (await openPastView(store, tick, SCOPES)).readScope('base')).map(formatVersion),
         versionsInScope.map(formatVersion),
       );
     }

@@ -30,11 +30,11 @@ before(async () => {
     env: { DELETION_HOOKS: 'required', DENIALS_PER_MINUTE: '10000', REQUEST_BUDGET_MS: '30000' },
   });
   hookRuns = await serveFakeHooks(world);
-  editor = await world.as(['editor']);
+  editor = await world.createClient(['editor']);
   for (const id of ['east', 'west']) expectOk(await send('POST', '/masters', { id }));
   expectOk(await send('PUT', '/review', { enabled: true }));
   expectOk(await send('POST', '/authorities', { name: 'ca', hosts: ['east/*.example'] }));
-  await world.tokenOf(['admin'], 'lead');
+  await world.createToken(['admin'], 'lead');
 });
 after(() => world[Symbol.asyncDispose]());
 
@@ -203,7 +203,7 @@ describe('an editor cannot relocate a secret', () => {
   test('through a chain of references, but may refer to a field next to that chain', async () => {
     const outline = { pw: { '!secret-ref': 'shared/main' }, own: { '!secret': 'mine' } };
     await addPillar('banners', 'app_sql', { outline });
-    const narrow = await world.scoped(
+    const narrow = await world.createScopedClient(
       ['editor', 'secret-reader'].map((role) => ({ role, name_prefixes: ['app_'] })),
     );
     const motd = await addPillar(
@@ -223,10 +223,10 @@ describe('an editor cannot relocate a secret', () => {
     const link = { '!secret-ref': 'shared/main' };
     for (const scope of [{ collections: ['banners'] }, { tgt_types: ['collection'] }])
       assertDenied(
-        await edit(pillar, link, await world.scoped([writer, { ...reader, ...scope }])),
+        await edit(pillar, link, await world.createScopedClient([writer, { ...reader, ...scope }])),
         /every scope/u,
       );
-    expectOk(await edit(pillar, link, await world.scoped([writer, reader])));
+    expectOk(await edit(pillar, link, await world.createScopedClient([writer, reader])));
     assertDenied(
       await send('POST', `/pillars/${pillar.pid}/rename`, { name: 'motd' }, editor),
       /every scope/u,
@@ -381,14 +381,16 @@ describe('narrow roles', () => {
   before(async () => {
     await addCollection('db');
     await addMinion('db-1', ['db']);
-    narrow = await world.scoped([{ role: 'editor', collections: ['db'], name_prefixes: ['app_'] }]);
+    narrow = await world.createScopedClient([
+      { role: 'editor', collections: ['db'], name_prefixes: ['app_'] },
+    ]);
   });
 
   test('forcing a merge to fail needs permission to write every name in the scope', async () => {
     const body = { ...inCollection('db'), name: 'app_x', outline: { '!ref': 'backup:nokey' } };
     assertDenied(await send('POST', '/pillars?force=true', body, narrow), /all names of this scope/u);
     expectOk(await send('POST', '/pillars?force=true', { ...body, name: 'app_y', outline: 1 }, narrow));
-    const wide = await world.scoped([{ role: 'editor', collections: ['db'] }]);
+    const wide = await world.createScopedClient([{ role: 'editor', collections: ['db'] }]);
     const { pid } = expectOk(await send('POST', '/pillars?force=true', body, wide));
     expectOk(await send('DELETE', `/pillars/${pid}`));
   });
@@ -404,7 +406,7 @@ describe('narrow roles', () => {
 
   test('moving a minion to another master needs permission on its collections', async () => {
     await addMinion('db-2', ['db']);
-    const minionEditor = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
+    const minionEditor = await world.createScopedClient([{ role: 'editor', tgt_types: ['minion'] }]);
     assertDenied(
       await send('POST', `${toMinionUrl('db-2')}/move`, { master: 'west' }, minionEditor),
       /minion:write.*the collection db/u,
@@ -456,7 +458,7 @@ describe('narrow roles', () => {
   });
 
   test('setting a rule needs permission to write all minions, and a restore needs permission on its names', async () => {
-    const dbEditor = await world.scoped([{ role: 'editor', collections: ['db'] }]);
+    const dbEditor = await world.createScopedClient([{ role: 'editor', collections: ['db'] }]);
     assertDenied(await send('PUT', '/collections/db/rule', buildIdRule('many-1'), dbEditor), /minion:write/u);
     const control = await addPillar('db', 'master_tops', { value: {} });
     expectOk(await send('DELETE', `/pillars/${control.pid}`));
@@ -772,7 +774,7 @@ describe('under a protection', () => {
     const [first, second] = [await propose('first'), await propose('second')];
     await addMinion('jobs-1', ['jobs']);
     const rule = { collection: 'jobs', approvers: ['job-lead'] };
-    const lead = await world.as(['viewer'], 'job-lead');
+    const lead = await world.createClient(['viewer'], 'job-lead');
     expectOk(await send('PUT', '/protections/jobs', rule, world.admin, IF_ABSENT));
     // A short lifetime could run out before the proposals are made, so shorten it afterward.
     await using store = await openSqliteStore({ path: world.storePath });
@@ -902,7 +904,7 @@ describe('the audit records of an apply', () => {
     await addCollection('refused');
     const { pid } = await addPillar('refused', 'stays_sealed', { value: 'x', is_secret: true });
     const proposal = expectOk(await send('POST', `/pillars/${pid}/unseal?propose=true`, {}));
-    const approver = await world.as(['viewer'], 'checker');
+    const approver = await world.createClient(['viewer'], 'checker');
     const body = { collection: 'refused', approvers: ['checker'] };
     expectOk(await send('PUT', '/protections/refused', body, world.admin, IF_ABSENT));
     const { digest } = expectOk(await send('GET', `/proposals/${proposal.id}/effects`));

@@ -46,7 +46,7 @@ describe("a preview's request to a merger", () => {
       value: 's',
       is_secret: true,
     });
-    const merger = await world.bus.as('pillar-merger');
+    const merger = await world.bus.connectAs('pillar-merger');
     const echoRoute = createRoute(mergerExplain, async (request) => {
       requests.push(request);
       if (request.past !== undefined) throw new ColonnadeError('too_large', 'the answer is too large');
@@ -224,7 +224,7 @@ describe("a preview's request to a merger", () => {
     const port = { tgt_type: 'collection', tgt_id: 'strict', name: 'port', value: 'text' };
     await sendPlain(world.admin, 'POST', '/pillars', port);
     await create('PUT', '/schemas/root%3Aport', { schema: { type: 'integer' } });
-    await world.tokenOf(['viewer'], 'ann');
+    await world.createToken(['viewer'], 'ann');
     await create('PUT', '/protections/prod', { collection: 'held', approvers: ['ann'] });
     const fetchWarningText = (body: object) => fetchWarnings({ minion_id: 'dry-1', ...body }).then(String);
     assert.equal(await fetchWarningText({ collections: ['free'] }), 'undefined');
@@ -282,7 +282,7 @@ describe("a preview's request to a merger", () => {
   });
 
   test('scoped roles cannot preview a whole pillar', async () => {
-    const scoped = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
+    const scoped = await world.createScopedClient([{ role: 'editor', tgt_types: ['minion'] }]);
     const body = { master: 'm1', minion_id: 'web-1' };
     assertProblem(await sendPlain(scoped, 'POST', '/explain/preview', body), 403, 'forbidden');
   });

@@ -18,7 +18,10 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
 
   before(async () => {
     world = await startApiWorld({ env: await getStoreEnv(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
-    [editor, lead] = [await world.as(['editor'], 'editor'), await world.as(['viewer'], 'lead')];
+    [editor, lead] = [
+      await world.createClient(['editor'], 'editor'),
+      await world.createClient(['viewer'], 'lead'),
+    ];
     await sendOk('POST /masters', { id: 'east' }, {}, world.admin);
     await sendOk('PUT /review', { enabled: true }, IF_MATCH_ANY, world.admin);
   });
@@ -109,7 +112,7 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     const generatedLine = lines.split('\n').find((line) => line.includes('"name":"made"')) ?? '';
     const forged = JSON.parse(generatedLine.replace('ssh-ed25519 ', 'ssh-ed25519 x'));
     // The importer has the generator's name, and gives no reason.
-    const importer = await world.as(['admin'], 'pillar-api');
+    const importer = await world.createClient(['admin'], 'pillar-api');
     await sendLines('/import?replace_secrets=true', [forged], importer, {});
     await assertApprovalLapsed(proposal);
   });

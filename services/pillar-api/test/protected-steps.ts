@@ -36,7 +36,7 @@ const EXAMPLE_STEPS = [
 export async function checkProtectedChanges(context: ChangeTestContext): Promise<void> {
   const { world } = context;
   const clients = await createClients(world);
-  const guard = { approver: await world.as(['viewer'], 'lead'), trusted: ['remover:deletions'] };
+  const guard = { approver: await world.createClient(['viewer'], 'lead'), trusted: ['remover:deletions'] };
   const readLatest = async () => {
     const { items } = toPlainBody(await sendPlain(world.admin, 'GET', '/proposals?limit=1'));
     return (items as { id: string; state: string; approvals: unknown[] }[])[0];
@@ -48,7 +48,7 @@ export async function checkProtectedChanges(context: ChangeTestContext): Promise
     let before = await scenario.read();
     for (const step of steps) {
       const previousProposal = await readLatest();
-      const { isAccepted } = await scenario.take(step, clients[step.role]);
+      const { isAccepted } = await scenario.runStep(step, clients[step.role]);
       const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
       assertNoLeaks(before, after, RIGHTS_BY_ROLE[step.role]);

@@ -49,7 +49,7 @@ test('does not send a browser to an issuer that failed its health check and is s
     () => {},
     () => isFailing,
   );
-  const start = () => party.authorizationUrl(`${url}/console/`, 'state', 'challenge');
+  const start = () => party.buildAuthorizationUrl(`${url}/console/`, 'state', 'challenge');
   await start();
   issuer.answer = { status: 503 };
   isFailing = true;

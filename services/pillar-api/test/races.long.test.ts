@@ -69,10 +69,10 @@ describe('concurrent requests', () => {
     world = await startApiWorld();
     const second = await world.startApi();
     otherApiUrl = second.url;
-    const annToken = (await world.tokenOf(['editor'], 'ann')).token;
+    const annToken = (await world.createToken(['editor'], 'ann')).token;
     ann = createApiClient(world.api.url, annToken);
     annElsewhere = createApiClient(second.url, annToken);
-    bob = createApiClient(second.url, (await world.tokenOf(['editor'], 'bob')).token);
+    bob = createApiClient(second.url, (await world.createToken(['editor'], 'bob')).token);
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -110,8 +110,8 @@ describe('concurrent requests', () => {
   test("when two admins delete each other's token, one remains and can still create another", async () => {
     for (let round = 0; round < 10; round += 1) {
       const [firstToken, secondToken] = [
-        await world.tokenOf(['admin'], 'one'),
-        await world.tokenOf(['admin'], 'two'),
+        await world.createToken(['admin'], 'one'),
+        await world.createToken(['admin'], 'two'),
       ];
       const [first, second] = [
         createApiClient(world.api.url, firstToken.token),

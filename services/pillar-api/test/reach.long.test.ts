@@ -79,7 +79,7 @@ describe('the minions a pillar reaches', () => {
     assert.deepEqual(await findMinions('search=EB-1'), ['m1/web-1', 'm2/web-1']);
     assert.deepEqual(await findMinions('search=web&master=m1&collection=shop'), ['m1/web-2']);
     assert.deepEqual(
-      await findMinions('', await world.scoped([{ role: 'viewer', tgt_types: ['root'] }])),
+      await findMinions('', await world.createScopedClient([{ role: 'viewer', tgt_types: ['root'] }])),
       [],
     );
     assertProblem(await world.admin.send('GET', '/minions?master=m9'), 404, 'not_found');
@@ -129,13 +129,13 @@ describe('the minions a pillar reaches', () => {
     const pid = await createPillar({ tgt_type: 'collection', collection_id: 'web', name: 'scoped' });
     const inWeb = { role: 'viewer', collections: ['web'] };
     assert.deepEqual(
-      await fetchReach(pid, 9, await world.scoped([inWeb])),
+      await fetchReach(pid, 9, await world.createScopedClient([inWeb])),
       [],
       'minions are in no collection scope',
     );
-    const withMinions = await world.scoped([inWeb, { role: 'viewer', tgt_types: ['minion'] }]);
+    const withMinions = await world.createScopedClient([inWeb, { role: 'viewer', tgt_types: ['minion'] }]);
     assert.equal((await fetchReach(pid, 9, withMinions)).length, 3);
-    const otherViewer = await world.scoped([{ role: 'viewer', collections: ['us'] }]);
+    const otherViewer = await world.createScopedClient([{ role: 'viewer', collections: ['us'] }]);
     assertProblem(await otherViewer.send('GET', `/pillars/${pid}/reach`), 403, 'forbidden');
   });
 
@@ -149,7 +149,7 @@ describe('the minions a pillar reaches', () => {
       );
     assert.deepEqual(await fetchReferences(world.admin), [[{ field: 'host', tag: '!ref', to: 'db:host' }]]);
     assert.deepEqual(
-      await fetchReferences(await world.scoped([{ role: 'viewer', collections: ['eu'] }])),
+      await fetchReferences(await world.createScopedClient([{ role: 'viewer', collections: ['eu'] }])),
       [],
     );
     const { used_by } = await send('GET', `/pillars/${db.pid}/impact`, undefined);

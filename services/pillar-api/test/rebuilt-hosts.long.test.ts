@@ -28,7 +28,7 @@ let masterToken: string;
 before(async () => {
   world = await startApiWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
   const createUser = async (role: string, sub: string) => ({
-    ...(await world.tokenOf([role], sub)),
+    ...(await world.createToken([role], sub)),
     url: world.api.url,
   });
   [admin, lead] = [await createUser('admin', 'ann'), await createUser('viewer', 'lead')];
@@ -103,8 +103,8 @@ describe('a generated value does not come back after its minion was deleted', ()
     const { pillar } = await addLogin('refused', 'schedule');
     await remove(`/pillars/${pillar.pid}`);
     await rebuild('refused');
-    const editor = { ...(await world.tokenOf(['editor'])), url: world.api.url };
-    const observer = await world.bus.witness();
+    const editor = { ...(await world.createToken(['editor'])), url: world.api.url };
+    const observer = await world.bus.connectObserver();
     const requests = observer.subscribe(kmsFields.subject);
     await observer.flush();
     const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
@@ -155,7 +155,7 @@ describe('a generated value does not come back after its minion was deleted', ()
     const target = { tgt_type: 'collection', collection_id: 'keys' };
     const recipe = await sendOk(admin, 'POST /pillars', { ...target, name: 'host_key', outline });
     const name = `generated/${Object(recipe.outline)['!generate'].state.id}`;
-    const merger = await world.bus.as('pillar-merger');
+    const merger = await world.bus.connectAs('pillar-merger');
     const findMinionPillar = async (pillarName: string) => {
       const request = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
       await merger.request(estateGenerate, request, startCall(30_000));
@@ -206,7 +206,11 @@ describe('a host that boots before its proposal is applied', () => {
     );
     assert.equal((await approve(lead, id)).status, 200);
     const request = { token: masterToken, master: 'edge', minion_id };
-    await (await world.bus.as('pillar-merger')).request(estateRegisterMinion, request, startCall(30_000));
+    await (await world.bus.connectAs('pillar-merger')).request(
+      estateRegisterMinion,
+      request,
+      startCall(30_000),
+    );
     return id;
   }
 

@@ -21,7 +21,7 @@ describe('a merger registers a new minion', () => {
 
   before(async () => {
     world = await startApiWorld({ start: inProcess });
-    merger = await world.bus.as('pillar-merger');
+    merger = await world.bus.connectAs('pillar-merger');
     for (const [id, on_unknown_minion] of [
       ['open', 'register'],
       ['closed', 'refuse'],
@@ -158,7 +158,7 @@ describe('a merger registers a new minion', () => {
         ['ResponseComplete', expectedFields, 200],
       ],
     );
-    const provisioner = await world.bus.as('provisioner');
+    const provisioner = await world.bus.connectAs('provisioner');
     const sizes = { maxEventsBytes: 16 * 1024 * 1024, replicas: 1 };
     await provisioner.provisionStreams({ ...sizes, maxAuditBytes: 1 });
     await assertRejects(register('open', 'unrecorded'), 'bus_unavailable');
@@ -214,7 +214,7 @@ describe('a merger registers a new minion', () => {
         return created.token.token;
       }),
     );
-    const bus = await isolatedWorld.bus.as('pillar-merger');
+    const bus = await isolatedWorld.bus.connectAs('pillar-merger');
     const requestRegistration = (master: string, minion_id: string, token = '') =>
       bus.request(estateRegisterMinion, { token, master, minion_id }, startCall(5000));
     for (const id of ['a', 'b', 'c']) await requestRegistration('m1', id, first);
@@ -237,7 +237,7 @@ describe('a merger registers a new minion', () => {
   });
 
   test('and reports bad input in the NATS micro error headers', async () => {
-    const connection = await world.bus.raw('pillar-merger');
+    const connection = await world.bus.connectRaw('pillar-merger');
     const sendRaw = async (text: string | Uint8Array) => {
       const reply = await connection.request(estateRegisterMinion.subject, text, { timeout: 5000 });
       return [reply.headers?.get('Nats-Service-Error-Code'), reply.headers?.get('Nats-Service-Error')];

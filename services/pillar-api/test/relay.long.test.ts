@@ -16,7 +16,7 @@ import { createOutboxRelay, RELAY_RATE_LIMIT } from '../src/estate/outbox-relay.
 import { defineLeases, estateJobs, type JobDeps } from '../src/jobs.ts';
 import { type ApiWorld, readStream, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
-type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
+type RelayBus = Pick<Bus, 'publishDurable' | 'publishBatch' | 'isConnected'>;
 
 const RELAY_LEASE = 'outbox-relay';
 
@@ -64,24 +64,24 @@ describe('the relay', () => {
       },
       countRelayFailure: ({ code }: { code: string }) => void recorded.failures.push(code),
       relayFailed: () => {},
-      relayLeads: (event: { fence: number | undefined }) => void recorded.leads.push(event.fence),
+      relayLeaseChanged: (event: { fence: number | undefined }) => void recorded.leads.push(event.fence),
     };
-    return { told: recorded, events: telemetry };
+    return { recorded, telemetry };
   };
 
   async function startRelay(busOverrides?: Partial<RelayBus>, holder = randomUUID()) {
-    const { told, events } = createTelemetrySpy();
-    const api = { ...(await bus.as('pillar-api')), ...busOverrides };
+    const { recorded, telemetry } = createTelemetrySpy();
+    const api = { ...(await bus.connectAs('pillar-api')), ...busOverrides };
     const config = { relayPollMs: 20, relayLeaseMs: 10_000 };
     const lease = { ...defineLeases(store, config).relay, holder };
     const deps = {
       config,
       store,
-      events,
-      relay: createOutboxRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
+      telemetry,
+      relay: createOutboxRelay({ store, bus: api, telemetry, lease, drainMs: 60_000 }),
     };
     const started = scope.use(startJob(estateJobs(deps as unknown as JobDeps).relayOutbox));
-    return { started, told };
+    return { started, recorded };
   }
 
   function buildWrite(count: number) {
@@ -108,14 +108,14 @@ describe('the relay', () => {
 
   test('publishes each event once in clock order, and empties the outbox', async () => {
     const startIndex = expected;
-    const { started, told } = await startRelay();
+    const { started, recorded } = await startRelay();
     for (let i = 0; i < 120; i += 1) {
       await write(1 + (i % 3));
       started.wake();
     }
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.equal(told.duplicates, 0);
+    assert.equal(recorded.duplicates, 0);
   });
 
   test('publishes pending events before it stops', async () => {
@@ -136,26 +136,26 @@ describe('the relay', () => {
     const relays = await Promise.all([startRelay(), startRelay(), startRelay(), startRelay()]);
     for (let i = 0; i < 60; i += 1) await write(2);
     await waitForAllEvents();
-    const leaders = relays.filter((relay) => relay.told.relayed > 0);
+    const leaders = relays.filter((relay) => relay.recorded.relayed > 0);
     assert.equal(leaders.length, 1);
     await leaders[0]?.started[Symbol.asyncDispose]();
     for (let i = 0; i < 20; i += 1) await write(1);
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.equal(relays.filter((relay) => relay.told.relayed > 0).length, 2);
+    assert.equal(relays.filter((relay) => relay.recorded.relayed > 0).length, 2);
     assert.equal(
-      relays.reduce((sum, relay) => sum + relay.told.duplicates, 0),
+      relays.reduce((sum, relay) => sum + relay.recorded.duplicates, 0),
       0,
     );
-    const fences = relays.flatMap((relay) => relay.told.leads).filter((fence) => fence !== undefined);
+    const fences = relays.flatMap((relay) => relay.recorded.leads).filter((fence) => fence !== undefined);
     assert.equal(new Set(fences).size, fences.length, 'a fence was given twice');
   });
 
   test('a lost acknowledgement causes a duplicate message, which the stream drops', async () => {
     const startIndex = expected;
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     let lost = 0;
-    const { started, told } = await startRelay({
+    const { started, recorded } = await startRelay({
       isConnected: () => api.isConnected(),
       async publishDurable(message, call) {
         const ack = await api.publishDurable(message, call);
@@ -170,7 +170,7 @@ describe('the relay', () => {
     started.wake();
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.deepEqual([told.duplicates, told.failures.length], [3, 3]);
+    assert.deepEqual([recorded.duplicates, recorded.failures.length], [3, 3]);
   });
 
   test('a long run of writes is published in shared rounds', async () => {
@@ -178,7 +178,7 @@ describe('the relay', () => {
     let rounds = 0;
     // Each round finds one more event.
     const { started } = await startRelay({
-      async publishTogether() {
+      async publishBatch() {
         rounds += 1;
         if (rounds < RELAY_RATE_LIMIT.burst + 20) await store.write(buildWrite(1));
         return true;
@@ -195,40 +195,40 @@ describe('the relay', () => {
   test('many events are sent as one batch', async () => {
     const startIndex = expected;
     await write(40);
-    const { told } = await startRelay({ publishDurable: () => assert.fail('published singly') });
+    const { recorded } = await startRelay({ publishDurable: () => assert.fail('published singly') });
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.deepEqual([told.relayed, told.failures], [40, []]);
+    assert.deepEqual([recorded.relayed, recorded.failures], [40, []]);
   });
 
   test("after a batch's acknowledgement is lost, the stream drops the repeated events", async () => {
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     await write(20);
-    const { told } = await startRelay({
-      publishTogether: (messages, timeoutMs) => api.publishTogether(messages, timeoutMs).then(() => false),
+    const { recorded } = await startRelay({
+      publishBatch: (messages, timeoutMs) => api.publishBatch(messages, timeoutMs).then(() => false),
     });
     await waitForAllEvents();
-    assert.equal(told.duplicates, 20);
+    assert.equal(recorded.duplicates, 20);
   });
 
   test('a batch that begins with already stored events is sent one event at a time', async () => {
     const startIndex = expected;
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     await write(20);
-    const { told } = await startRelay({
-      async publishTogether(messages, timeoutMs) {
+    const { recorded } = await startRelay({
+      async publishBatch(messages, timeoutMs) {
         for (const message of messages.slice(0, 3)) await api.publishDurable(message, startCall(30_000));
-        return await api.publishTogether(messages, timeoutMs);
+        return await api.publishBatch(messages, timeoutMs);
       },
     });
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.equal(told.duplicates, 3);
+    assert.equal(recorded.duplicates, 3);
   });
 
   /** Changes EVENTS until the test ends, or until the returned function is called. */
   async function changeStream(change: object): Promise<() => Promise<unknown>> {
-    const witness = await bus.witness();
+    const witness = await bus.connectObserver();
     const { config } = (await witness.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`)).json<{
       config: object;
     }>();
@@ -245,18 +245,18 @@ describe('the relay', () => {
     const startIndex = expected;
     await changeStream({ allow_atomic: false });
     await write(20);
-    const { told } = await startRelay();
+    const { recorded } = await startRelay();
     await waitForAllEvents();
     assertInOrder(await readPublishedSince(startIndex));
-    assert.deepEqual([told.duplicates, told.failures], [0, []]);
+    assert.deepEqual([recorded.duplicates, recorded.failures], [0, []]);
   });
 
   test('a stream without room for a batch accepts the first events, and the rest once it has room', async () => {
     const startIndex = expected;
     const restore = await changeStream({ max_msgs: startIndex + 5 });
     await write(30);
-    const { told } = await startRelay();
-    await waitFor('a failure', () => told.failures.length > 0);
+    const { recorded } = await startRelay();
+    await waitFor('a failure', () => recorded.failures.length > 0);
     assert.equal((await store.readOutbox(100)).length, 25);
     await restore();
     await waitForAllEvents();
@@ -265,15 +265,15 @@ describe('the relay', () => {
 
   test('an event that cannot be stored blocks later ones, and none is skipped', async () => {
     const startIndex = expected;
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     let isOpen = false;
-    const { started, told } = await startRelay({
+    const { started, recorded } = await startRelay({
       isConnected: () => isOpen && api.isConnected(),
       publishDurable: (message, call) => api.publishDurable(message, call),
     });
     await write(3);
     started.wake();
-    await waitFor('failures', () => told.failures.length >= 2);
+    await waitFor('failures', () => recorded.failures.length >= 2);
     assert.equal((await store.readOutbox(10)).length, 3);
     isOpen = true;
     await waitForAllEvents();
@@ -281,7 +281,7 @@ describe('the relay', () => {
   });
 
   test('a relay whose lease was taken drops nothing', async () => {
-    const api = await bus.as('pillar-api');
+    const api = await bus.connectAs('pillar-api');
     const [holder, usurper] = [randomUUID(), randomUUID()];
     let usurped = false;
     const busOverrides: Partial<RelayBus> = {
@@ -296,14 +296,14 @@ describe('the relay', () => {
         return ack;
       },
     };
-    const { started, told } = await startRelay(busOverrides, holder);
+    const { started, recorded } = await startRelay(busOverrides, holder);
     await write(2);
     started.wake();
-    await waitFor('the conflict', () => told.failures.includes('conflict'));
+    await waitFor('the conflict', () => recorded.failures.includes('conflict'));
     assert.equal((await store.readOutbox(10)).length, 2);
     await store.releaseLease(RELAY_LEASE, usurper);
     await waitForAllEvents();
-    assert.equal(told.duplicates, 2);
+    assert.equal(recorded.duplicates, 2);
   });
 
   test('no event is lost or repeated when NATS is killed and restarted', async () => {

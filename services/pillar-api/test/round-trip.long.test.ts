@@ -175,7 +175,7 @@ async function seedTasks(world: ApiWorld): Promise<void> {
     if (state === 'created') continue;
     await expectSuccess(sendPlain(admin, 'POST', `/tasks/${id}/state`, { state }));
   }
-  const editor = await world.as(['editor'], 'eve');
+  const editor = await world.createClient(['editor'], 'eve');
   const defaults = {
     pillars: [
       { name: 'port', value: 1 },

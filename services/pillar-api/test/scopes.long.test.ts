@@ -74,7 +74,7 @@ describe('scoped roles', () => {
       toPlainBody(await sendAsAdmin('POST', '/tasks', { ...targets, pillars: [{ name: OUTSIDE, value: 1 }] }))
         .id,
     );
-    scoped = await world.scoped(ROLES.map((role) => ({ role, collections: ['in'] })));
+    scoped = await world.createScopedClient(ROLES.map((role) => ({ role, collections: ['in'] })));
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -157,7 +157,7 @@ describe('scoped roles', () => {
       sendPlain(scoped, 'PATCH', '/collections/below', { parent_id }, { 'if-match': '*' });
     for (const parent of ['out', null]) assertProblem(await move(parent), 403, 'forbidden');
     assert.equal((await move('in')).status, 200);
-    const fleet = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
+    const fleet = await world.createScopedClient([{ role: 'editor', tgt_types: ['minion'] }]);
     const put = (collections: string[]) =>
       sendPlain(fleet, 'PUT', `/masters/m1/minions/${OUTSIDE}`, { collections }, { 'if-match': '*' });
     assertProblem(await put(['out']), 403, 'forbidden');
@@ -171,7 +171,7 @@ describe('scoped roles', () => {
 
   test('name prefixes also apply to lists', async () => {
     await createPillar({ tgt_type: 'root', name: 'app_one', value: 1 });
-    const app = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }]);
+    const app = await world.createScopedClient([{ role: 'editor', name_prefixes: ['app_'] }]);
     const visiblePillars = toPlainBody(await sendPlain(app, 'POST', '/pillars/list', {})).items as {
       name: string;
     }[];
@@ -187,9 +187,9 @@ describe('scoped roles', () => {
   test("an idempotent replay returns nothing to the same user's token with a different scope", async () => {
     const body = { tgt_type: 'root', name: 'app_key', value: 'v' };
     const key = { 'idempotency-key': 'k-1' };
-    const wide = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }], 'ida');
+    const wide = await world.createScopedClient([{ role: 'editor', name_prefixes: ['app_'] }], 'ida');
     assert.equal((await sendPlain(wide, 'POST', '/pillars', body, key)).status, 201);
-    const narrow = await world.scoped([{ role: 'editor', name_prefixes: ['web_'] }], 'ida');
+    const narrow = await world.createScopedClient([{ role: 'editor', name_prefixes: ['web_'] }], 'ida');
     assertProblem(await sendPlain(narrow, 'POST', '/pillars', body, key), 403, 'forbidden');
   });
 

@@ -45,7 +45,7 @@ describe('converting between plain and secret', () => {
     const exposed = ['exposed-at-first-0001', 'exposed-later-000002'];
     const created = await create('was-plain', { password: exposed[0] });
     const changed = await put(getPid(created), exposed[1], requireEtag(created));
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     const sealed = await postAction(getPid(created), 'seal', requireEtag(changed), editor);
     assert.deepEqual(
       [sealed.status, toPlainBody(sealed).value, toPlainBody(sealed).is_secret],
@@ -54,7 +54,7 @@ describe('converting between plain and secret', () => {
     );
     const files = await scanFolderForSecrets(world.dir, exposed);
     assert.ok(files.files >= 4);
-    assert.deepEqual(files.traces, []);
+    assert.deepEqual(files.leaks, []);
     assert.deepEqual(await fetchHistory(getPid(created)), [
       ['create', null, true],
       ['update', null, true],
@@ -84,12 +84,12 @@ describe('converting between plain and secret', () => {
     const pid = getPid(created);
     for (const roles of [['editor'], ['secret-reader']]) {
       assertProblem(
-        await postAction(pid, 'unseal', requireEtag(created), await world.as(roles)),
+        await postAction(pid, 'unseal', requireEtag(created), await world.createClient(roles)),
         403,
         'forbidden',
       );
     }
-    const revealingEditor = await world.as(['editor', 'secret-reader'], 'bea');
+    const revealingEditor = await world.createClient(['editor', 'secret-reader'], 'bea');
     const unsealed = await postAction(pid, 'unseal', requireEtag(created), revealingEditor);
     assert.deepEqual(
       [unsealed.status, toPlainBody(unsealed).value, toPlainBody(unsealed).is_secret],
@@ -142,7 +142,7 @@ describe('converting between plain and secret', () => {
     const rivals = await Promise.all([1, 2, 3].map(() => postAction(pid, 'unseal', requireEtag(sealed))));
     assert.deepEqual(rivals.map(({ status }) => status).sort(), [200, 412, 412]);
     const control = await create('schedule', 1);
-    const editor = await world.as(['editor']);
+    const editor = await world.createClient(['editor']);
     assertProblem(await postAction(getPid(control), 'seal', requireEtag(control), editor), 403, 'forbidden');
   });
 
@@ -152,15 +152,15 @@ describe('converting between plain and secret', () => {
     const pid = getPid(created);
     await world.admin.send('DELETE', `/pillars/${pid}`, undefined, { 'if-match': requireEtag(created) });
     assert.equal((await create('mistake', exposed, true)).status, 201);
-    assert.ok((await scanFolderForSecrets(world.dir, [exposed])).traces.length > 0);
+    assert.ok((await scanFolderForSecrets(world.dir, [exposed])).leaks.length > 0);
     assertProblem(
-      await postAction(pid, 'purge-history', undefined, await world.as(['editor'])),
+      await postAction(pid, 'purge-history', undefined, await world.createClient(['editor'])),
       403,
       'forbidden',
     );
     const purged = await postAction(pid, 'purge-history');
     assert.equal(purged.status, 204);
-    assert.deepEqual((await scanFolderForSecrets(world.dir, [exposed])).traces, []);
+    assert.deepEqual((await scanFolderForSecrets(world.dir, [exposed])).leaks, []);
     assert.deepEqual(await fetchHistory(pid), [
       ['create', null, true],
       ['delete', null, true],

@@ -50,16 +50,16 @@ test('no plaintext secret, token or password is written anywhere', async () => {
     token: { token: string };
     bridge: { redis_password: string };
   };
-  const viewer = await world.tokenOf(['viewer']);
+  const viewer = await world.createToken(['viewer']);
   const allSecrets = [...secrets, master.token.token, master.bridge.redis_password, viewer.token];
 
   await world.api.kill('SIGTERM');
   const files = await scanFolderForSecrets(world.dir, allSecrets);
   assert.ok(files.files >= 4, 'the store and the logs were not there');
-  assert.deepEqual(files.traces, []);
+  assert.deepEqual(files.leaks, []);
   // The first admin's token appears only in its own file.
   const admins = await scanFolderForSecrets(world.dir, [world.adminToken]);
-  assert.deepEqual(admins.traces, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
+  assert.deepEqual(admins.leaks, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
   for (const stream of ['EVENTS', 'AUDIT']) {
     const messages = await readStream(world.bus, stream);
     assert.ok(messages.length > 0);

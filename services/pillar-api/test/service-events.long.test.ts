@@ -85,7 +85,7 @@ describe('outside services', () => {
     sendPlain(clientWithToken(token, url), 'POST', '/events', event);
   const readPublished = async (subjectFilter = '>') => {
     const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: subjectFilter };
-    const stored = await (await world.bus.as('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
+    const stored = await (await world.bus.connectAs('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
     return stored.map(({ subject, payload }) => ({ subject, event: decode(zCloudEvent, payload) }));
   };
   const countCopies = async ({ id, type }: { id: string; type: string }) =>
@@ -93,11 +93,11 @@ describe('outside services', () => {
   const readDeadLetters = async (service: string) => {
     await using inspector = await connectInspector({
       servers: world.bus.nats.url,
-      nkeySeed: world.bus.nkeySeedOf('operator'),
+      nkeySeed: world.bus.getNkeySeed('operator'),
       name: 'test',
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
-    const deadLetters = await Array.fromAsync(inspector.deadLetters(EVENTS_DEAD_STREAM));
+    const deadLetters = await Array.fromAsync(inspector.readDeadLetters(EVENTS_DEAD_STREAM));
     return deadLetters.filter(({ of }) => of === service).map(({ letter }) => letter);
   };
   const decodePayload = ({ payload_b64 }: { payload_b64: string }) =>
@@ -168,7 +168,7 @@ describe('outside services', () => {
     await publish(token, { id: 'last', type: 'order.paid' });
     const seen: string[] = [];
     const stop = new AbortController();
-    const reader = await world.bus.as('hook-runner');
+    const reader = await world.bus.connectAs('hook-runner');
     const reading = reader.consume(
       serviceHooksConsumer,
       {
@@ -469,7 +469,7 @@ describe('outside services', () => {
 
   test('a failed hook is listed with the refusals until it succeeds, even if its event is cut short', async () => {
     await register('hooked', []);
-    const runner = await world.bus.as('hook-runner');
+    const runner = await world.bus.connectAs('hook-runner');
     const payload = encode(zDeadLetter, {
       reason: 'hook_failed',
       detail: '',
@@ -490,11 +490,16 @@ describe('outside services', () => {
 
   test('without permission to read refusals, the error says how to get it', async () => {
     const service = { id: 'shop', types: [], enrolmentIds: [], tick: 1 };
-    await assert.rejects(listRefusedEvents(await world.bus.as('hook-runner'), service), { code: 'conflict' });
+    await assert.rejects(listRefusedEvents(await world.bus.connectAs('hook-runner'), service), {
+      code: 'conflict',
+    });
   });
 
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
-    const [apiBus, unprivilegedBus] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
+    const [apiBus, unprivilegedBus] = [
+      await world.bus.connectAs('pillar-api'),
+      await world.bus.connectAs('operator'),
+    ];
     const { token } = await createIdentity();
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;
@@ -507,7 +512,10 @@ describe('outside services', () => {
           bytes: 99,
           maxBytes: 100,
         }),
-        consumerState: async (consumer) => ({ ...(await apiBus.consumerState(consumer)), ackedSeq: 1e9 }),
+        readConsumerState: async (consumer) => ({
+          ...(await apiBus.readConsumerState(consumer)),
+          ackedSeq: 1e9,
+        }),
         trimStream(...args) {
           tries += 1;
           return unprivilegedBus.trimStream(...args);
@@ -516,8 +524,8 @@ describe('outside services', () => {
       readInboxes: async () => [],
       wake() {},
     });
-    await assert.rejects(capacity.make(), { code: 'forbidden', message: /load the configuration/u });
-    assert.equal(await capacity.make(), undefined);
+    await assert.rejects(capacity.reclaim(), { code: 'forbidden', message: /load the configuration/u });
+    assert.equal(await capacity.reclaim(), undefined);
     assert.equal(tries, 1);
     const message = {
       subject: serviceEventSubject('shop', 'order.paid'),
@@ -531,7 +539,7 @@ describe('outside services', () => {
     const { token } = await createIdentity();
     const provision = async (maxServiceEventsBytes: number) => {
       const sizes = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 };
-      await (await world.bus.as('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
+      await (await world.bus.connectAs('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
     };
     const event = { id: 'full', type: 'order.paid' };
     await provision(1);

@@ -68,7 +68,7 @@ const env = { SIGN_IN_FILE, AUDIT_POLICY_FILE };
 const world = resources.use(
   await startApiWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }),
 );
-const apiBus = await world.bus.as('pillar-api');
+const apiBus = await world.bus.connectAs('pillar-api');
 
 type Token = { id: string; token: string; sub: string; created_at: string; expires_at: string };
 const clientWithToken = (token: string) => createApiClient(world.api.url, token);
@@ -400,7 +400,7 @@ describe("the console's cookie", () => {
     (await send('POST', `/pillars/${DB_SECRET}/reveal`, headers)).status;
 
   test('holds a short sign-in that is not in the store and ends with its token in both services', async () => {
-    const pasted = await world.tokenOf(['secret-reader'], 'token/pasted');
+    const pasted = await world.createToken(['secret-reader'], 'token/pasted');
     const cookie = await fetchCookie(pasted.token);
     const token = cookie.split('=')[1] ?? '';
     const traded = { token, id: token.split('_')[1] ?? '', sub: 'token/pasted' };
@@ -452,7 +452,7 @@ describe("the console's cookie", () => {
   });
 
   test('is issued a limited number of times per token', async () => {
-    const { token } = await world.tokenOf(['viewer'], 'token/busy');
+    const { token } = await world.createToken(['viewer'], 'token/busy');
     for (let count = 0; count < LIMITS.signInsPerName; count += 1)
       assert.equal((await trade(token)).status, 204);
     assert.equal((await trade(token)).status, 429);
@@ -462,7 +462,7 @@ describe("the console's cookie", () => {
 // These tests come last, because they leave crypto-kms stopped and the address rate-limited.
 test('a forged response from crypto-kms grants no role', async () => {
   await world.kms.kill('SIGTERM');
-  const forger = await world.bus.as('crypto-kms');
+  const forger = await world.bus.connectAs('crypto-kms');
   const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
   await using _serving = await forger.serve(service, [createRoute(kmsSignIn, async () => ({}))]);
   assertProblem(await redeem(await signIdToken('eve', ['guests'])), 403, 'forbidden');

@@ -35,10 +35,10 @@ export type ApiWorld = AsyncDisposable & {
    */
   startApi(env?: Readonly<Record<string, string>>, main?: string): Promise<ServiceProcess>;
   /** Creates a token with these roles as the admin. `sub` defaults to "<roles>". */
-  tokenOf(roles: readonly string[], sub?: string): Promise<{ id: string; token: string }>;
-  as(roles: readonly string[], sub?: string): Promise<ApiClient>;
+  createToken(roles: readonly string[], sub?: string): Promise<{ id: string; token: string }>;
+  createClient(roles: readonly string[], sub?: string): Promise<ApiClient>;
   /** Returns a client that has only scoped roles. */
-  scoped(scopedRoles: readonly object[], sub?: string): Promise<ApiClient>;
+  createScopedClient(scopedRoles: readonly object[], sub?: string): Promise<ApiClient>;
 };
 
 export async function startApiWorld(
@@ -69,7 +69,7 @@ export async function startApiWorld(
         KMS_STATE_DIR: path.join(dir, 'kms'),
         BOOTSTRAP_TOKEN_FILE: tokenFile,
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
+        NATS_NKEY_SEED: bus.getNkeySeed('crypto-kms'),
         ...options.kmsEnv,
       },
     }),
@@ -90,7 +90,7 @@ export async function startApiWorld(
         STORE_PATH: storePath,
         BOOTSTRAP_TOKEN_FILE: tokenFile,
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('pillar-api'),
+        NATS_NKEY_SEED: bus.getNkeySeed('pillar-api'),
         HTTP_PORT: '0',
         LOG_LEVEL: 'debug',
         // Most tests have no hook-runner.
@@ -103,7 +103,7 @@ export async function startApiWorld(
   };
   const api = await startApi();
   const admin = createApiClient(api.url, adminToken);
-  const createToken: ApiWorld['tokenOf'] = async (roles, sub = roles.join('-')) => {
+  const createToken: ApiWorld['createToken'] = async (roles, sub = roles.join('-')) => {
     const response = await admin.call('POST', '/tokens', fromPlain({ sub, roles: [...roles] }));
     return toPlainBody(response) as { id: string; token: string };
   };
@@ -117,13 +117,13 @@ export async function startApiWorld(
     adminToken,
     admin,
     startApi,
-    tokenOf: createToken,
-    scoped: async (scopedRoles, sub = 'scoped') => {
+    createToken,
+    createScopedClient: async (scopedRoles, sub = 'scoped') => {
       const body = fromPlain({ sub, scoped_roles: [...scopedRoles] });
       const { token } = toPlainBody(await admin.call('POST', '/tokens', body)) as { token: string };
       return createApiClient(api.url, token);
     },
-    as: async (roles, sub) => createApiClient(api.url, (await createToken(roles, sub)).token),
+    createClient: async (roles, sub) => createApiClient(api.url, (await createToken(roles, sub)).token),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
@@ -169,14 +169,14 @@ type StreamMessage = { subject: string; data: Buffer };
 /** Caches the messages read so far. Streams only grow, so each message is read once. */
 const cacheByBus = new WeakMap<
   RealBus,
-  { witness: Promise<NatsConnection>; streams: Map<string, StreamMessage[]> }
+  { observer: Promise<NatsConnection>; streams: Map<string, StreamMessage[]> }
 >();
 
 /** Returns all messages currently in a stream, oldest first. */
 export async function readStream(bus: RealBus, stream: string): Promise<readonly StreamMessage[]> {
-  const cache = cacheByBus.get(bus) ?? { witness: bus.witness(), streams: new Map() };
+  const cache = cacheByBus.get(bus) ?? { observer: bus.connectObserver(), streams: new Map() };
   cacheByBus.set(bus, cache);
-  const observer = await cache.witness;
+  const observer = await cache.observer;
   const cachedMessages = cache.streams.get(stream) ?? [];
   cache.streams.set(stream, cachedMessages);
   const info = await observer.request(`$JS.API.STREAM.INFO.${stream}`);

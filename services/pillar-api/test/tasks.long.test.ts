@@ -35,7 +35,7 @@ describe('templates and tasks over HTTP', () => {
   let ann: ApiClient;
   before(async () => {
     world = await startApiWorld();
-    ann = await world.as(['editor', 'secret-reader'], 'ann');
+    ann = await world.createClient(['editor', 'secret-reader'], 'ann');
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     const ifNoneMatch = { 'if-none-match': '*' };
     await sendPlain(world.admin, 'POST', '/collections', { id: 'web', name: 'web' });
@@ -66,7 +66,7 @@ describe('templates and tasks over HTTP', () => {
   };
 
   test('writes that change no task add no heartbeats beyond the one per second', async () => {
-    const observer = await world.bus.witness();
+    const observer = await world.bus.connectObserver();
     const readLast = async () => (await readStreamInfo(observer, TASK_STATES_STREAM)).state.last_seq;
     const startedMs = performance.now();
     const first = await readLast();
@@ -151,7 +151,7 @@ describe('templates and tasks over HTTP', () => {
     const secondTask = expectStatus(await createTask({ from_defaults: ['version', 'password'] }), 201);
     const [copiedPassword] = (secondTask.pillars as NamedPillar[]).filter(({ name }) => name === 'password');
     assert.equal(await reveal(copiedPassword?.pid ?? ''), SECRET);
-    const editor = await world.as(['editor'], 'ann');
+    const editor = await world.createClient(['editor'], 'ann');
     assertProblem(await createTask({ from_defaults: ['version', 'password'] }, editor), 403, 'forbidden');
   });
 
@@ -159,7 +159,7 @@ describe('templates and tasks over HTTP', () => {
     expectStatus(await createTemplate('wide', { type: 'object' }), 201);
     const pillars = Array.from({ length: 200 }, (_, i) => ({ name: `d_${i}`, value: i }));
     for (const user of ['u1', 'u2', 'u3']) {
-      const client = await world.as(['editor'], user);
+      const client = await world.createClient(['editor'], user);
       expectStatus(await sendPlain(client, 'PUT', '/tasks/template/wide/defaults', { pillars }), 200);
     }
     const fetched = await ann.send('GET', '/tasks/templates/wide');

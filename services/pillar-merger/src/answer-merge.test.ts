@@ -38,13 +38,13 @@ function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
     estate: { read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(view) }) },
     verifyToken: async () => ({ tokenId: 'jti' }),
     openFromBundles: async () => undefined,
-    async askKms() {
+    async requestDecryption() {
       started.kms.resolve();
       await opened.promise;
       return { items: [{ ok: true, result: 'opened' }] };
     },
-    askGenerate: () => assert.fail('the minion lacks nothing'),
-    askAccepted: () => assert.fail('the master serves the live merge'),
+    requestGeneratedValues: () => assert.fail('the minion lacks nothing'),
+    fetchAcceptedPillar: () => assert.fail('the master serves the live merge'),
     registerMinion: async () => ({}),
     policy: 'entitled',
     beginRecord: () => ({
@@ -85,7 +85,7 @@ test("the answer lists a minion's collections and their ancestors", async () => 
 });
 
 test('a stale inventory is refused before anything is decrypted, but a revoked token is not told so', async () => {
-  await assert.rejects(startMerge({ askKms: () => assert.fail('asked') }, 'digest').answer, {
+  await assert.rejects(startMerge({ requestDecryption: () => assert.fail('asked') }, 'digest').answer, {
     code: 'precondition_failed',
   });
   const verifyToken = async () => ({ tokenId: 'revoked' });
@@ -141,7 +141,7 @@ test("a master is told why pillar-api did not generate a minion's own values", a
         result: compute(viewWithoutValue),
       }),
     },
-    askGenerate: () => Promise.reject(new ColonnadeError('kms_unavailable', 'crypto-kms is down')),
+    requestGeneratedValues: () => Promise.reject(new ColonnadeError('kms_unavailable', 'crypto-kms is down')),
   });
   await assert.rejects(answer, {
     code: 'unavailable',

@@ -55,9 +55,9 @@ export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
   verifyToken: VerifyToken;
   openFromBundles: OpenFromBundles;
-  askKms: RequestDecryption;
-  askAccepted: FetchAcceptedPillar;
-  askGenerate: RequestGeneratedValues;
+  requestDecryption: RequestDecryption;
+  fetchAcceptedPillar: FetchAcceptedPillar;
+  requestGeneratedValues: RequestGeneratedValues;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
@@ -87,7 +87,7 @@ export async function handleMerge(
 ): Promise<MergeResult> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
-  const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
+  const { clock, plan } = await planWithGenerated(request, readPlan, deps.requestGeneratedValues, call);
   await deps.reserve?.(estimateMergeBytes(plan.merged));
   const {
     keys,
@@ -95,7 +95,7 @@ export async function handleMerge(
     collections = plan.collections,
     ...served
   } = plan.fromGeneration
-    ? await fetchAcceptedKeys(request, plan.merged, deps.askAccepted, call)
+    ? await fetchAcceptedKeys(request, plan.merged, deps.fetchAcceptedPillar, call)
     : { keys: toLayeredKeys(plan.merged), grains: plan.grains, collections: undefined };
   const requiredKeys = selectNeededKeys(keys);
   const secrets = listSecretRecords(requiredKeys);
@@ -104,7 +104,7 @@ export async function handleMerge(
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
   let plaintexts = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (plaintexts === undefined) {
-    const decrypting = decryptSecrets(secrets, request, deps.askKms, call);
+    const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});

@@ -53,12 +53,7 @@ test('a merge is retried from the store if its cached secrets use a retired key'
   const merge = async () => {
     requestedKids.length = 0;
     const request = { token: 'x', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
-    const deps = {
-      estate,
-      askKms: requestDecryption,
-      policy: 'members' as never,
-      registerMinion: async () => {},
-    };
+    const deps = { estate, requestDecryption, policy: 'members' as never, registerMinion: async () => {} };
     const verifyToken = async () => ({ tokenId: 't' });
     const beginRecord = () => ({ store: async () => {} });
     const result = await handleMergeWithRetry(

@@ -8,7 +8,7 @@ import type { ByteBudget, Reservation } from './byte-budget.ts';
 export type MergeHandler = {
   /** A request keeps its memory reservation until the reply is stored in Redis. */
   budget: ByteBudget;
-  answer: (request: MergeRequest, call: CallContext, reservation: Reservation) => Promise<MergeResult>;
+  merge: (request: MergeRequest, call: CallContext, reservation: Reservation) => Promise<MergeResult>;
   /** Throws if the audit record cannot be stored. */
   recordRefusal: (refusal: MergeRefusal) => Promise<void>;
 };

@@ -31,7 +31,7 @@ const getSuppressedCount = (record: AuditOutcome | undefined) =>
 
 test('refusals are recorded at a limited rate per master, and the rest are counted in a later record', async () => {
   const { records, auditor } = createRecorder();
-  const refusals = createRefusalRecorder({ auditor, burst: 3, perSecond: 0, onFault: () => assert.fail() });
+  const refusals = createRefusalRecorder({ auditor, burst: 3, perSecond: 0, onError: () => assert.fail() });
   for (let i = 0; i < 10; i++) await refusals.record(buildRefusal());
   await refusals.record(buildRefusal('m2'));
   assert.deepEqual(
@@ -45,7 +45,7 @@ test('refusals are recorded at a limited rate per master, and the rest are count
 
 test('a later record lists a limited number of the skipped minions and pillarenvs, without duplicates', async () => {
   const { records, auditor } = createRecorder();
-  const refusals = createRefusalRecorder({ auditor, burst: 1, perSecond: 0, onFault: () => assert.fail() });
+  const refusals = createRefusalRecorder({ auditor, burst: 1, perSecond: 0, onError: () => assert.fail() });
   await refusals.record(buildRefusal());
   for (const minionId of ['a', 'b', 'a', 'b']) await refusals.record({ ...buildRefusal(), minionId });
   for (let i = 0; i < 100; i++) await refusals.record({ ...buildRefusal(), pillarenv: `task:${i}` });
@@ -63,7 +63,7 @@ test('a failure to record a refusal throws, and loses no counts', async () => {
     auditor,
     burst: 2,
     perSecond: 0,
-    onFault: (error) => errors.push(error),
+    onError: (error) => errors.push(error),
   });
   state.away = true;
   await assert.rejects(refusals.record(buildRefusal()), /away/u);

@@ -40,14 +40,14 @@ type RefusalRecorderOptions = {
   burst?: number;
   perSecond?: number;
   /** Called if the final flush fails during disposal. */
-  onFault: (error: unknown) => void;
+  onError: (error: unknown) => void;
 };
 
 /** The number of refusals that were only counted, and the first few distinct ones. */
-type SuppressedRefusals = { count: number; what: ReadonlySet<string> };
-type Budget = { missed: SuppressedRefusals; last: MergeRefusal };
+type SuppressedRefusals = { count: number; samples: ReadonlySet<string> };
+type Budget = { suppressed: SuppressedRefusals; last: MergeRefusal };
 
-const NONE_SUPPRESSED: SuppressedRefusals = { count: 0, what: new Set() };
+const NONE_SUPPRESSED: SuppressedRefusals = { count: 0, samples: new Set() };
 /** The maximum number of distinct minion and pillarenv pairs listed in a summary record. */
 const MAX_SAMPLES = 32;
 const MAX_SAMPLE_CHARS = 256;
@@ -56,18 +56,18 @@ const MAX_SAMPLE_CHARS = 256;
 const MAX_BUDGETS = 20_000;
 
 export function createRefusalRecorder(options: RefusalRecorderOptions): RefusalRecorder {
-  const { auditor, burst = 20, perSecond = 1, onFault } = options;
+  const { auditor, burst = 20, perSecond = 1, onError } = options;
   const budgets = new Map<string, Budget>();
   const limiter = createRateLimiter({ perSecond, burst });
 
   const flush = async (): Promise<void> => {
     const failures: unknown[] = [];
     for (const budget of budgets.values()) {
-      const { missed: suppressed, last } = budget;
+      const { suppressed, last } = budget;
       if (suppressed.count === 0) continue;
-      budget.missed = NONE_SUPPRESSED;
+      budget.suppressed = NONE_SUPPRESSED;
       await writeRecord(auditor, last, suppressed).catch((error) => {
-        budget.missed = mergeSuppressed(suppressed, budget.missed);
+        budget.suppressed = mergeSuppressed(suppressed, budget.suppressed);
         failures.push(error);
       });
     }
@@ -78,27 +78,27 @@ export function createRefusalRecorder(options: RefusalRecorderOptions): RefusalR
     flush,
     async record(refusal) {
       const key = getBudgetKey(refusal);
-      const budget = budgets.get(key) ?? { missed: NONE_SUPPRESSED, last: refusal };
+      const budget = budgets.get(key) ?? { suppressed: NONE_SUPPRESSED, last: refusal };
       budget.last = refusal;
       if (budgets.size >= MAX_BUDGETS) budgets.clear();
       budgets.set(key, budget);
       if (!limiter.take(key).allowed) {
-        budget.missed = mergeSuppressed(budget.missed, {
+        budget.suppressed = mergeSuppressed(budget.suppressed, {
           count: 1,
-          what: new Set([describeRequest(refusal)]),
+          samples: new Set([describeRequest(refusal)]),
         });
         return;
       }
-      const { missed: suppressed } = budget;
-      budget.missed = NONE_SUPPRESSED;
+      const { suppressed } = budget;
+      budget.suppressed = NONE_SUPPRESSED;
       try {
         await writeRecord(auditor, refusal, suppressed);
       } catch (error) {
-        budget.missed = mergeSuppressed(suppressed, budget.missed);
+        budget.suppressed = mergeSuppressed(suppressed, budget.suppressed);
         throw error;
       }
     },
-    [Symbol.asyncDispose]: () => flush().catch(onFault),
+    [Symbol.asyncDispose]: () => flush().catch(onError),
   };
 }
 
@@ -108,7 +108,7 @@ function getBudgetKey({ master, code }: MergeRefusal): string {
 }
 
 function mergeSuppressed(a: SuppressedRefusals, b: SuppressedRefusals): SuppressedRefusals {
-  return { count: a.count + b.count, what: new Set([...a.what, ...b.what].slice(0, MAX_SAMPLES)) };
+  return { count: a.count + b.count, samples: new Set([...a.samples, ...b.samples].slice(0, MAX_SAMPLES)) };
 }
 
 /** Describes a request in one line. Minion ids and pillarenvs cannot contain control characters. */
@@ -142,7 +142,7 @@ function buildAnnotations(
       ? {}
       : {
           'colonnade/not-recorded': String(suppressed.count),
-          'colonnade/not-recorded-first': [...suppressed.what].join('\n'),
+          'colonnade/not-recorded-first': [...suppressed.samples].join('\n'),
         }),
   };
 }

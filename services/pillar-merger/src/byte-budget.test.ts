@@ -38,7 +38,7 @@ test('a reply that is smaller than its estimate makes room at once', async () =>
   const { budget, reserve, outcomes } = start();
   const first = reserve('first', 90);
   reserve('second', 50);
-  first.correct(30);
+  first.adjust(30);
   assert.deepEqual(await outcomes(), ['first', 'second']);
   assert.equal(budget.reservedBytes(), 80);
 });
@@ -48,7 +48,7 @@ test('a request that gives up leaves the queue, and its wait is reported', async
   reserve('first', 60);
   const late = reserve('late', 60);
   reserve('small', 10);
-  const emptied = budget.whenNobodyWaits();
+  const emptied = budget.waitForEmptyQueue();
   nowMs += 700;
   assert.equal(budget.longestWaitMs(), 700);
   assert.equal(await Promise.race([emptied, nextTurn('still waiting')]), 'still waiting');

@@ -9,7 +9,7 @@ export type Reservation = Disposable & {
    */
   reserve(bytes: number): Promise<void>;
   /** Replaces the estimate with the real size. This never waits, because the memory is already in use. */
-  correct(bytes: number): void;
+  adjust(bytes: number): void;
 };
 
 /**
@@ -21,7 +21,7 @@ export type ByteBudget = {
   reservedBytes(): number;
   /** The longest recent wait, in milliseconds. */
   longestWaitMs(): number;
-  whenNobodyWaits(): Promise<void>;
+  waitForEmptyQueue(): Promise<void>;
 };
 
 type Waiter = { bytes: number; sinceMs: number; admit(): void; cancel(): void };
@@ -37,7 +37,7 @@ export function createByteBudget(maxBytes: number): ByteBudget {
 
   const hasCapacity = (bytes: number) => totalBytes === 0 || totalBytes + bytes <= maxBytes;
   const dequeue = (waiter: Waiter): void => {
-    if (waiters.delete(waiter)) waits.noteAge(performance.now() - waiter.sinceMs);
+    if (waiters.delete(waiter)) waits.recordAge(performance.now() - waiter.sinceMs);
   };
   const admitWaiting = (): void => {
     for (const waiter of waiters) {
@@ -74,7 +74,7 @@ export function createByteBudget(maxBytes: number): ByteBudget {
         await promise;
         waiter = undefined;
       },
-      correct(bytes) {
+      adjust(bytes) {
         hold(bytes);
         admitWaiting();
       },
@@ -98,7 +98,7 @@ export function createByteBudget(maxBytes: number): ByteBudget {
         oldestWaiter === undefined ? 0 : performance.now() - oldestWaiter.sinceMs,
       );
     },
-    async whenNobodyWaits() {
+    async waitForEmptyQueue() {
       if (waiters.size === 0) return;
       emptied ??= Promise.withResolvers();
       await emptied.promise;

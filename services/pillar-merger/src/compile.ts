@@ -167,9 +167,9 @@ function resolveWithPlaceholders(
   const deliveredKeys = keys.filter((key) => hasOutlineLayer(key) && !isHiddenKey(key));
   if (deliveredKeys.length === 0) return [];
   const byName = new Map(keys.map((key) => [key.name, key]));
-  const { resolve, faults } = createOutlineResolver((name) => byName.get(name), context);
+  const { resolve, problems } = createOutlineResolver((name) => byName.get(name), context);
   const values = deliveredKeys.map(({ name }): [string, Value] => [name, resolve(name).value]);
-  const [problem] = faults;
+  const [problem] = problems;
   if (problem === undefined) return values.filter(([name]) => !isStopName(name));
   const error = toResolveError(problem);
   throw problem.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;

@@ -54,7 +54,7 @@ const MAX_ROUNDS = 10;
  */
 export function createEstateCache(options: EstateCacheOptions): EstateCache {
   const pieceCache = createPieceCache(options);
-  const queue = createReadQueue(pieceCache.readWave);
+  const queue = createReadQueue(pieceCache.readBatch);
   return {
     async read(call, compute, { fresh } = { fresh: false }) {
       // The first attempt discovers which pieces are needed. Its result is used if the read shows that none has
@@ -107,7 +107,7 @@ function createPieceCache(options: EstateCacheOptions) {
       if (clock === undefined) throw new ColonnadeError('internal', 'the estate was not read');
       return clock;
     },
-    async readWave(
+    async readBatch(
       keys: ReadonlySet<EstatePieceKey>,
       forcedKeys: ReadonlySet<EstatePieceKey>,
     ): Promise<void> {
@@ -280,18 +280,18 @@ const WATCH_TIMEOUT_MS = 1000;
 
 export type MasterWatch = {
   /** Call this when the estate's masters may have changed. */
-  changed(): void;
+  markChanged(): void;
   /** Reads the estate's clock, so that a new master is noticed even when no requests arrive. */
-  look(estate: Pick<EstateCache, 'refresh'>, bridge: { refreshMasters(): Promise<void> }): Promise<void>;
+  poll(estate: Pick<EstateCache, 'refresh'>, bridge: { refreshMasters(): Promise<void> }): Promise<void>;
 };
 
 export function createMasterWatch(): MasterWatch {
   let hasChanged = false;
   return {
-    changed() {
+    markChanged() {
       hasChanged = true;
     },
-    async look(estate, bridge) {
+    async poll(estate, bridge) {
       await estate.refresh(startCall(WATCH_TIMEOUT_MS));
       if (!hasChanged) return;
       hasChanged = false;

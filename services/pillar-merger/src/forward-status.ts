@@ -9,8 +9,8 @@ import {
 import { requireMaster } from '@colonnade/merge';
 import type { MergeDeps } from './answer-merge.ts';
 
-/** `atMs` is when the report reached Redis. `clockFault` is set if it is sealed, and its time is too far off. */
-type ReceivedStatus = { status: BridgeStatus; atMs: number; clockFault: ColonnadeError | undefined };
+/** `atMs` is when the report reached Redis. `clockError` is set if it is sealed, and its time is too far off. */
+type ReceivedStatus = { status: BridgeStatus; atMs: number; clockError: ColonnadeError | undefined };
 
 /** @throws ColonnadeError `unauthorized` | `expired` | `unknown_master`, or the error of an outage */
 export type ForwardStatus = (report: ReceivedStatus, call: CallContext) => Promise<StatusReply>;
@@ -32,11 +32,11 @@ export function createStatusForwarder(deps: Deps): ForwardStatus {
 }
 
 async function findLockout(
-  { status: { master, token, lacks = 'token' }, clockFault }: ReceivedStatus,
+  { status: { master, token, lacks = 'token' }, clockError }: ReceivedStatus,
   { estate, verifyToken }: Deps,
   call: CallContext,
 ): Promise<{ cause: LockoutCause; error: ColonnadeError } | undefined> {
-  if (clockFault !== undefined) return { cause: 'clock', error: clockFault };
+  if (clockError !== undefined) return { cause: 'clock', error: clockError };
   if (token === undefined)
     return { cause: lacks, error: new ColonnadeError('unauthorized', `the master has no valid ${lacks}`) };
   try {

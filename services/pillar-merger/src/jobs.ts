@@ -30,14 +30,14 @@ export function mergerJobs(deps: Deps) {
   const { session, recovery } = bridge;
   const redisJobDefaults = {
     waitsFirst: true,
-    // `redisFault` counts every failure, and shares its log rate limit with the read loop.
-    countFailure: (error: unknown) => telemetry.redisFault(toColonnadeError(error)),
+    // `redisFailed` counts every failure, and shares its log rate limit with the read loop.
+    countFailure: (error: unknown) => telemetry.redisFailed(toColonnadeError(error)),
   };
-  const isPrepared = (): boolean => session.fault === undefined;
+  const isPrepared = (): boolean => session.failure === undefined;
   return {
     // Prepares Redis, and signals to masters that a merger is alive. The job also runs when Redis connects or loses the
     // functions.
-    beat: { ...redisJobDefaults, everyMs: 1000, run: session.beat },
+    beat: { ...redisJobDefaults, everyMs: 1000, run: session.heartbeat },
     guardStreams: { ...redisJobDefaults, everyMs: 500, when: isPrepared, run: () => repairStreams(recovery) },
     keepClaims: {
       ...redisJobDefaults,
@@ -66,19 +66,19 @@ export function mergerJobs(deps: Deps) {
     watchMasters: {
       everyMs: 500,
       waitsFirst: true,
-      run: () => masters.look(estate, bridge),
+      run: () => masters.poll(estate, bridge),
       logFailure: (error) => telemetry.jobFailed('watchMasters', error),
     },
     watchMembers: {
       everyMs: 10_000,
-      run: members.look,
+      run: members.refresh,
       logFailure: (error) => telemetry.jobFailed('watchMembers', error),
     },
     watchRedisRefusals: {
       everyMs: 10_000,
       waitsFirst: true,
       when: isPrepared,
-      run: redisRefusals.look,
+      run: redisRefusals.poll,
       logFailure: (error) => telemetry.jobFailed('watchRedisRefusals', error),
     },
     reportOutcomes: {
@@ -101,7 +101,7 @@ export function mergerJobs(deps: Deps) {
 export function saltBoxJobs(listener: SaltBoxListener) {
   return {
     // Subscribes to the channel. The job also runs whenever Redis connects.
-    subscribe: { everyMs: 1000, waitsFirst: true, run: listener.beat },
+    subscribe: { everyMs: 1000, waitsFirst: true, run: listener.heartbeat },
     // Keeps other mergers from taking over a request that is only slow.
     renewClaims: { everyMs: listener.renewEveryMs, waitsFirst: true, run: listener.renewClaims },
   } satisfies JobTable;

@@ -45,10 +45,10 @@ export async function planWithGenerated<P extends PlannedMerge>(
   const { merged, envs, fromGeneration } = firstRead.plan;
   const missing = fromGeneration ? undefined : findMissingValues(merged, request);
   if (missing === undefined) return firstRead;
-  const { fault, names } = missing;
+  const { problem, names } = missing;
   if (!envs.includes(BASE_ENV))
     throw toResolveError({
-      ...fault,
+      ...problem,
       reason: 'a value with "per: minion" needs "base" or "auto" in the pillarenv',
     });
   const { token, master, minionId } = request;
@@ -61,18 +61,19 @@ export async function planWithGenerated<P extends PlannedMerge>(
   const secondRead = await read();
   const stillMissing = refused[0] && findMissingValues(secondRead.plan.merged, request);
   if (stillMissing === undefined) return secondRead;
-  const { reason } = refused.find(({ name }) => stillMissing.ofFault.includes(name)) ?? stillMissing.fault;
-  throw toResolveError({ ...stillMissing.fault, reason });
+  const { reason } =
+    refused.find(({ name }) => stillMissing.problemNames.includes(name)) ?? stillMissing.problem;
+  throw toResolveError({ ...stillMissing.problem, reason });
 }
 
 /**
- * Finds the first marker whose generated value is missing. `names` lists all the missing values, and `ofFault` only
+ * Finds the first marker whose generated value is missing. `names` lists all the missing values, and `problemNames` only
  * those under that marker's key.
  */
 function findMissingValues(
   merged: MergedRecords,
   { master, minionId }: MinionRequest,
-): { fault: MarkerProblem; names: string[]; ofFault: string[] } | undefined {
+): { problem: MarkerProblem; names: string[]; problemNames: string[] } | undefined {
   if (!hasUngeneratedReferences(merged)) return undefined;
   const keys = new Map(selectNeededKeys(toLayeredKeys(merged)).map((key) => [key.name, key]));
   const listMissingNames = (layers: readonly PillarRecord[]) =>
@@ -85,10 +86,10 @@ function findMissingValues(
     grains: 'supposed',
   });
   for (const key of keys.values()) if (hasOutlineLayer(key) && !isHiddenKey(key)) resolver.resolve(key.name);
-  const [problem] = resolver.faults;
+  const [problem] = resolver.problems;
   if (!problem?.lacksGenerated) return undefined;
   const problemNames = listMissingNames(keys.get(problem.name)?.layers ?? []);
-  return { fault: problem, names, ofFault: problemNames.length > 0 ? problemNames : names };
+  return { problem, names, problemNames: problemNames.length > 0 ? problemNames : names };
 }
 
 /** A quick check that runs for every merge, and parses each record only once. */

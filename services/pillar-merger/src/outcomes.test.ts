@@ -9,7 +9,7 @@ function start() {
   const sent: MinionOutcome[] = [];
   const masters: string[] = [];
   const outcomes = createOutcomeReporter({
-    async ask(report) {
+    async sendReport(report) {
       if (world.isDown) throw new ColonnadeError('unavailable', 'no pillar-api');
       world.whileSending();
       sent.push(...report.outcomes);
@@ -21,7 +21,7 @@ function start() {
   });
   const request = { master: 'm1', pillarenv: 'auto', durationMs: 1 };
   const record = (minionId: string, overrides: Partial<CompletedRequest> = {}) =>
-    outcomes.note({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...overrides });
+    outcomes.record({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...overrides });
   const takeSent = () =>
     sent.splice(0).map((outcome) => `${outcome.id} ${'fault' in outcome ? outcome.fault : outcome.clock}`);
   return { world, outcomes, note: record, take: takeSent, masters };

@@ -32,7 +32,7 @@ export type CompletedRequest = {
 
 /** Keeps each minion's newest outcome until pillar-api has stored it. */
 export type OutcomeReporter = {
-  note(completion: CompletedRequest): void;
+  record(completion: CompletedRequest): void;
   /** Sends the outcomes, unless the merger is busy and they can still wait. Call it every `OUTCOME_SEND_INTERVAL_MS`. */
   sendIfDue(): Promise<void>;
   /** @throws ColonnadeError `unavailable`, in which case the unsent outcomes are kept */
@@ -40,7 +40,7 @@ export type OutcomeReporter = {
 };
 
 type Deps = {
-  ask(report: z.output<typeof estateRecordOutcomes.request>, call: CallContext): Promise<unknown>;
+  sendReport(report: z.output<typeof estateRecordOutcomes.request>, call: CallContext): Promise<unknown>;
   onDropped(): void;
   /** Called with the number of unsent outcomes after each round, and with 0 once the earlier ones are all sent. */
   onWaiting(count: number): void;
@@ -55,7 +55,7 @@ const SEND_TIMEOUT_MS = 5000;
 const MAX_TEXT_CHARS = 300;
 
 export function createOutcomeReporter({
-  ask,
+  sendReport,
   onDropped,
   onWaiting,
   nowMs = Date.now,
@@ -78,7 +78,7 @@ export function createOutcomeReporter({
 
   async function sendBatch(batch: readonly [string, MinionOutcome][], budgetMs: number): Promise<void> {
     const masters = Array.from(lastServedMs, ([master, at_ms]) => ({ master, at_ms }));
-    await ask({ outcomes: batch.map(([, outcome]) => outcome), served: masters }, startCall(budgetMs));
+    await sendReport({ outcomes: batch.map(([, outcome]) => outcome), served: masters }, startCall(budgetMs));
     // Keep whatever was replaced in the meantime.
     for (const [key, outcome] of batch) if (unsent.get(key) === outcome) unsent.delete(key);
     for (const { master, at_ms } of masters)
@@ -98,7 +98,7 @@ export function createOutcomeReporter({
   }
 
   return {
-    note(completion) {
+    record(completion) {
       const { master, minionId, code } = completion;
       const endedMs = nowMs();
       requestCount += 1;
@@ -138,7 +138,7 @@ export function withBridgeOutcomes<E extends { outcome(outcome: EntryOutcome): v
     // The master sends the inventory and asks again.
     if (code === 'stale_inventory') return;
     const { minion_id: minionId, pillarenv, register } = request;
-    outcomes.note({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
+    outcomes.record({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
   };
   return { ...telemetry, outcome };
 }
@@ -151,7 +151,7 @@ export function withSaltBoxOutcomes<
     telemetry.ended(request, outcome);
     const [{ master, asked, startedMs }, { code, error, answer }] = [request, outcome];
     if (asked instanceof ColonnadeError || code === 'other_merger') return;
-    outcomes.note({ ...asked, master, durationMs: performance.now() - startedMs, code, error, answer });
+    outcomes.record({ ...asked, master, durationMs: performance.now() - startedMs, code, error, answer });
   };
   return { ...telemetry, ended };
 }

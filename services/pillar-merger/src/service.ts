@@ -93,40 +93,33 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     mode: config.cache,
     maxBytes: config.cacheBytes * (1 - BUNDLES_SHARE),
     readTimeoutMs: STORE_TIMEOUT_MS,
-    onMastersChanged: masters.changed,
+    onMastersChanged: masters.markChanged,
     onRead: telemetry.estateRead,
   });
   const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
-  const refusals = resources.use(createRefusalRecorder({ auditor, onFault: telemetry.recordFailed }));
+  const refusals = resources.use(createRefusalRecorder({ auditor, onError: telemetry.recordFailed }));
   const members = createMemberWatch(toRedisAddress(config));
   const redisRefusals = createRedisRefusalWatch(
     toRedisAddress(config),
     () => bridge.recovery.streams.masters,
   );
   const outcomes = createOutcomeReporter({
-    ask: (report, call) => bus.request(estateRecordOutcomes, report, call),
+    sendReport: (report, call) => bus.request(estateRecordOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
-    onWaiting: telemetry.outcomesWait,
+    onWaiting: telemetry.outcomesWaiting,
   });
   const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
-    bridge_fault: bridge.session.lastingFault(),
+    bridge_fault: bridge.session.getLastingFailure(),
     redis_refusals: redisRefusals.list(),
     ...saltBox?.vitals(),
   });
   const vitals = createMergerVitals(config, readChannelVitals);
   const handlers = createRequestHandlers(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
-  const isStandingDown = (): boolean => fitness.standsDown();
+  const isStandingDown = (): boolean => fitness.isStandingDown();
   const bridge = resources.use(
-    openBridge(config, handlers, {
-      reader,
-      telemetry,
-      outcomes,
-      vitals,
-      wakeSession,
-      standsDown: isStandingDown,
-    }),
+    openBridge(config, handlers, { reader, telemetry, outcomes, vitals, wakeSession, isStandingDown }),
   );
   const fitness = resources.use(
     startFitnessMonitor({
@@ -134,17 +127,12 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
       hostName: config.hostName,
       channel: bus.peers,
       checks: { store: () => reader.ping(), redis: bridge.ping, ...createBusChecks(bus) },
-      witness: bridge.witness,
+      fallbackRegistry: bridge.fallbackRegistry,
       health,
       logger,
     }),
   );
-  const saltBox = listenToSaltBox(
-    config,
-    handlers,
-    { telemetry, outcomes, standsDown: isStandingDown },
-    resources,
-  );
+  const saltBox = listenToSaltBox(config, handlers, { telemetry, outcomes, isStandingDown }, resources);
   const jobDeps = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
   const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
@@ -184,10 +172,10 @@ type BridgeDeps = {
   outcomes: OutcomeReporter;
   vitals: MergerVitals;
   wakeSession(): void;
-  standsDown(): boolean;
+  isStandingDown(): boolean;
 };
 
-type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
+type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'isStandingDown'>;
 
 type BridgeHandlers = MergeHandler & { forwardStatus: ForwardStatus };
 
@@ -195,7 +183,7 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
   const mergeDeps = createMergeDeps(config, deps);
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
-    answer: (request, call, { reserve }) => handleMergeWithRetry(request, { ...mergeDeps, reserve }, call),
+    merge: (request, call, { reserve }) => handleMergeWithRetry(request, { ...mergeDeps, reserve }, call),
     forwardStatus: createStatusForwarder({
       ...mergeDeps,
       send: (status, call) =>
@@ -214,7 +202,7 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
 function listenToSaltBox(
   config: MergerConfig,
   handlers: MergeHandler,
-  { telemetry, outcomes, standsDown }: Pick<BridgeDeps, 'telemetry' | 'outcomes' | 'standsDown'>,
+  { telemetry, outcomes, isStandingDown }: Pick<BridgeDeps, 'telemetry' | 'outcomes' | 'isStandingDown'>,
   resources: AsyncDisposableStack,
 ) {
   const { saltBoxRedisUrl: url, saltBoxTokensDir: tokensDir } = config;
@@ -226,11 +214,11 @@ function listenToSaltBox(
       ...handlers,
       redis: { url, user, password: password?.reveal(), caFile, serverName: config.saltBoxRedisServerName },
       tokensDir,
-      standsDown,
+      isStandingDown,
       concurrency: config.concurrency,
       claimIdleMs: config.claimIdleMs,
       wake: (): void => jobs.subscribe.wake(),
-      events: withSaltBoxOutcomes(telemetry.saltBox, outcomes),
+      telemetry: withSaltBoxOutcomes(telemetry.saltBox, outcomes),
     }),
   );
   const jobs = resources.use(startJobs(saltBoxJobs(listener), telemetry));
@@ -263,7 +251,7 @@ function openBridge(
     outcomes,
     vitals,
     wakeSession,
-    standsDown,
+    isStandingDown,
   }: Omit<BridgeDeps, 'bus' | 'auditor' | 'estate' | 'refusals'>,
 ): Bridge {
   return createBridge({
@@ -279,13 +267,13 @@ function openBridge(
       requireSealed: config.requireSealed,
       onPlain(master) {
         telemetry.plainRequest(master);
-        vitals.notePlain(master);
+        vitals.recordPlainRequest(master);
       },
-      onKey: vitals.noteKey,
+      onKey: vitals.recordKeyUse,
     }),
     wakeSession,
-    standsDown,
-    events: withBridgeOutcomes(telemetry, outcomes),
+    isStandingDown,
+    telemetry: withBridgeOutcomes(telemetry, outcomes),
   });
 }
 
@@ -297,11 +285,11 @@ function createMergeDeps(
   const keys = createKeySet({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
     estate,
-    verifyToken: createTokenVerifier(keys, Date.now, vitals.noteToken),
+    verifyToken: createTokenVerifier(keys, Date.now, vitals.recordTokenUse),
     openFromBundles: createBundleOpener(kms, config.cacheBytes * BUNDLES_SHARE),
-    askKms: (request, call) => kms.request(kmsOpenForMerger, request, call),
-    askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
-    askGenerate: (request, call) => bus.request(estateGenerate, request, call),
+    requestDecryption: (request, call) => kms.request(kmsOpenForMerger, request, call),
+    fetchAcceptedPillar: (minion, call) => bus.request(hooksAccepted, minion, call),
+    requestGeneratedValues: (request, call) => bus.request(estateGenerate, request, call),
     registerMinion: (request, call) =>
       registerMinion(
         request,

@@ -40,8 +40,9 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ...createRedisTelemetry(logger, metrics),
     ...createEstateTelemetry(metrics),
     saltBox: createSaltBoxTelemetry(logger, metrics, counters),
-    outcomeDropped: () => metrics.flow('outcomes').dropped(1, 'pillar-api has not taken the earlier ones'),
-    outcomesWait: (count: number) => metrics.flow('outcomes').waiting(count),
+    outcomeDropped: () =>
+      metrics.flow('outcomes').recordDrops(1, 'pillar-api has not taken the earlier ones'),
+    outcomesWaiting: (count: number) => metrics.flow('outcomes').setQueueLength(count),
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }
@@ -62,15 +63,15 @@ function createRequestMetrics(metrics: Metrics) {
     const reason = error?.message ?? 'the master had stopped waiting';
     metrics
       .flow('merges', master)
-      .failed(new ColonnadeError('unavailable', `${reason} (${code})`, { cause: error }));
+      .recordFailure(new ColonnadeError('unavailable', `${reason} (${code})`, { cause: error }));
   };
-  return { requests, seconds, claimed, noteFailure: recordFailure };
+  return { requests, seconds, claimed, recordFailure };
 }
 
 function createRequestTelemetry(
   logger: Logger,
   metrics: Metrics,
-  { requests, seconds, claimed, noteFailure }: RequestMetrics,
+  { requests, seconds, claimed, recordFailure }: RequestMetrics,
 ) {
   const backlog = metrics.gauge(
     'merger_backlog_seconds',
@@ -91,7 +92,7 @@ function createRequestTelemetry(
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
       const { master, id, deliveries } = entry;
-      if (!wasAnswered) noteFailure(master, code, error);
+      if (!wasAnswered) recordFailure(master, code, error);
       const fields = {
         code,
         master,
@@ -153,7 +154,7 @@ const DROP_MESSAGES: Readonly<Record<DropReason, string>> = {
 function createSaltBoxTelemetry(
   logger: Logger,
   metrics: Metrics,
-  { requests, seconds, claimed, noteFailure }: RequestMetrics,
+  { requests, seconds, claimed, recordFailure }: RequestMetrics,
 ) {
   const messages = metrics.counter(
     'merger_salt_box_messages_total',
@@ -174,7 +175,7 @@ function createSaltBoxTelemetry(
     subscribed: () => getRateLimitedLogger('subscribed')?.info({}, 'Salt.Box channel works'),
     unusable: (reason: string) =>
       getRateLimitedLogger('unusable')?.warn({ reason }, 'Salt.Box channel is not working'),
-    uncounted: (reason: string) =>
+    countFailed: (reason: string) =>
       getRateLimitedLogger('uncounted')?.warn(
         { reason },
         "cannot check whether Salt.Box still answers: the merger's Redis user needs +pubsub|numsub",
@@ -182,8 +183,8 @@ function createSaltBoxTelemetry(
     dropped(reason: DropReason, fields: object) {
       messages.inc({ outcome: reason });
       // A missing token is not a drop, because another merger may have it. An unreadable message is not a request.
-      if (reason === 'overloaded') metrics.flow('salt_box').dropped(1, DROP_MESSAGES[reason]);
-      if (reason === 'no_token') metrics.flow('salt_box').failed(DROP_MESSAGES[reason]);
+      if (reason === 'overloaded') metrics.flow('salt_box').recordDrops(1, DROP_MESSAGES[reason]);
+      if (reason === 'no_token') metrics.flow('salt_box').recordFailure(DROP_MESSAGES[reason]);
       getRateLimitedLogger(`dropped ${reason}`)?.warn(
         fields,
         `Salt.Box request dropped: ${DROP_MESSAGES[reason]}`,
@@ -203,7 +204,7 @@ function createSaltBoxTelemetry(
       requests.inc({ code });
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
-      noteFailure(master, code, error);
+      recordFailure(master, code, error);
       const fields = { code, master, durationMs: Math.round(durationMs), reason: error?.message };
       if (code === 'internal')
         getRateLimitedLogger(code)?.error({ ...fields, err: error }, 'Salt.Box request failed');
@@ -229,10 +230,10 @@ function createRedisTelemetry(logger: Logger, metrics: Metrics) {
     ['kind'],
   );
   return {
-    streamFault({ master, kind, dropped: entries }: StreamViolation) {
+    streamRepaired({ master, kind, dropped: entries }: StreamViolation) {
       streamRepairs.inc({ kind });
       dropped.inc({ kind }, entries);
-      metrics.flow('merges', master).dropped(entries, `its stream in Redis had to be repaired (${kind})`);
+      metrics.flow('merges', master).recordDrops(entries, `its stream in Redis had to be repaired (${kind})`);
       logger.warn({ master, kind, dropped: entries }, 'request stream repaired');
     },
     prepared() {
@@ -248,7 +249,7 @@ function createRedisTelemetry(logger: Logger, metrics: Metrics) {
       usable.set(0);
       logger.warn({ reason }, 'bridge stopped');
     },
-    redisFault(error: Error) {
+    redisFailed(error: Error) {
       redisErrors.inc();
       // An outage produces many identical errors, so limit the logging.
       if (performance.now() - warnedAtMs < WARN_INTERVAL_MS) return;

@@ -6,8 +6,8 @@ export function createConnectionStatus(onUsable: () => void) {
   let failure: string | undefined = 'not connected yet';
   let failingSinceMs = performance.now();
   return {
-    fault: () => failure,
-    lastingFault: () => (performance.now() - failingSinceMs >= LASTING_FAILURE_MS ? failure : undefined),
+    getFailure: () => failure,
+    getLastingFailure: () => (performance.now() - failingSinceMs >= LASTING_FAILURE_MS ? failure : undefined),
     fail(reason: string, notify: (reason: string) => void) {
       if (failure === undefined) failingSinceMs = performance.now();
       if (failure !== reason) notify(reason);

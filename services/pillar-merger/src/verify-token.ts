@@ -14,7 +14,7 @@ export function createTokenVerifier(
   onUse?: (token: { master: string; id: string; ends_at_ms: number }) => void,
 ): VerifyToken {
   const verify = createMasterVerifier({
-    findKey: keys.findOfMasters,
+    findKey: keys.findMasterKey,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE, nowMs }),
     nowMs,
   });

@@ -9,10 +9,10 @@ type MasterToken = Vitals['master_tokens'][number];
  * tokens expire.
  */
 export type MergerVitals = {
-  noteToken(token: MasterToken): void;
-  noteKey(use: BridgeKeyUse): void;
+  recordTokenUse(token: MasterToken): void;
+  recordKeyUse(use: BridgeKeyUse): void;
   /** Forgets the master's unknown key, because it has stopped sealing its requests. */
-  notePlain(master: string): void;
+  recordPlainRequest(master: string): void;
   read(): Promise<ServiceVitals>;
 };
 
@@ -35,13 +35,13 @@ export function createMergerVitals(
   const tokenUses = new Map<string, { token: MasterToken; atMs: number }>();
   const keyUses = new Map<string, TimedBridgeKeyUse>();
   return {
-    noteToken: (token) => void tokenUses.set(token.id, { token, atMs: Date.now() }),
-    noteKey(use) {
+    recordTokenUse: (token) => void tokenUses.set(token.id, { token, atMs: Date.now() }),
+    recordKeyUse(use) {
       // A sender can make up any number of key IDs, so keep only its latest unknown one.
       const name = use.state === 'unknown' ? use.master : `${use.master} ${use.key_id}`;
       keyUses.set(name, { ...use, at_ms: Date.now() });
     },
-    notePlain: (master) => void keyUses.delete(master),
+    recordPlainRequest: (master) => void keyUses.delete(master),
     async read() {
       for (const [name, { at_ms }] of keyUses)
         if (Math.abs(Date.now() - at_ms) > IN_USE_MS) keyUses.delete(name);

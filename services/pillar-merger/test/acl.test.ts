@@ -227,7 +227,7 @@ test('dead mergers are removed from the group, but not the current merger or any
   await request();
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN_STREAM, '>');
   for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, name);
-  const streams = { masters: ['m1'], update: async () => {}, guard: async () => {} };
+  const streams = { masters: ['m1'], update: async () => {}, repair: async () => {} };
   await removeDeadConsumers({ commands: merger, streams, consumer: 'me' }, 0);
   const rows = (await admin.xinfo('CONSUMERS', OWN_STREAM, BRIDGE_GROUP)) as unknown[][];
   const names = rows.map((row) => String(row[1]));
@@ -301,7 +301,7 @@ test("the mergers' password is enough to read masters' tokens and to forge repli
   const { host, port } = server;
   const username = masterRedisUser('m1');
   await using client = connectBridge({ host, port, username, password, master: 'm1', token: 'its-token' });
-  const pendingReply = client.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
+  const pendingReply = client.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
   const read = () => merger.xreadgroup('GROUP', BRIDGE_GROUP, 'thief', 'STREAMS', OWN_STREAM, '>');
   const streamEntries = (await waitFor('the request', async () => (await read()) ?? undefined)) as [
     string,
@@ -319,7 +319,7 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
   const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
   const watch = createRedisRefusalWatch(address, () => ['m1', 'gone', 'off']);
   const pollRefusals = async () => {
-    await watch.look(t);
+    await watch.poll(t);
     return watch
       .list()
       .map(({ master, kind }) => `${master} ${kind}`)

@@ -26,6 +26,8 @@ test('a master gets the merged pillar of its minion over Redis', async () => {
   const merger = await world.startMerger();
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
 
-  const reply = await waitForFirstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  const reply = await waitForFirstReply(() =>
+    master.client.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }),
+  );
   assert.deepEqual(toPillarOrCode(reply), { role: 'web', region: 'eu', password: 'of web-1', id: 1 });
 });

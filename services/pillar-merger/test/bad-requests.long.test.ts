@@ -41,7 +41,7 @@ after(() => world[Symbol.asyncDispose]());
 
 type Fields = Record<string, unknown>;
 
-const ask = (pillarenv = 'auto', minionId = 'web-1') => master.client.ask({ minionId, pillarenv });
+const ask = (pillarenv = 'auto', minionId = 'web-1') => master.client.requestPillar({ minionId, pillarenv });
 
 function buildRequestJson(overrides: Fields = {}): string {
   const defaults: Fields = {
@@ -172,7 +172,7 @@ test('invalid UTF-8, or an entry without the request field, gets bad_request', a
 
 test('forbidden and unauthorized requests are audited, with who asked for what', async () => {
   await sendRawRequest(buildRequestJson({ pillarenv: 'minion_id:db-1;master:salt-1' }));
-  const records = await world.records();
+  const records = await world.readRecords();
   const denials = records.filter(
     ({ user }) => user.username === 'master:salt-1' && user.groups?.length === 1,
   );
@@ -198,12 +198,12 @@ test('forbidden and unauthorized requests are audited, with who asked for what',
 });
 
 test('a flood of refusals is counted without flooding the audit log', async () => {
-  const before = (await world.records()).length;
+  const before = (await world.readRecords()).length;
   const floods = Array.from({ length: 200 }, () =>
     sendRawRequest(buildRequestJson({ pillarenv: 'task:flood' })),
   );
   for (const code of await Promise.all(floods)) assert.equal(code, 'forbidden');
-  const records = (await world.records()).slice(before);
+  const records = (await world.readRecords()).slice(before);
   assert.ok(records.length < 40, String(records.length));
 });
 
@@ -234,12 +234,12 @@ test('a deleted master gets unknown_master', async () => {
   await waitFor(
     'its stream to be read',
     async () =>
-      toPillarOrCode(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })) ===
+      toPillarOrCode(await deletedMaster.client.requestPillar({ minionId: 'x', pillarenv: 'auto' })) ===
       'unknown_minion',
   );
   await world.write({ kind: 'master.delete', id: 'salt-gone', expect: undefined });
   assert.equal(
-    toPillarOrCode(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })),
+    toPillarOrCode(await deletedMaster.client.requestPillar({ minionId: 'x', pillarenv: 'auto' })),
     'unknown_master',
   );
 });
@@ -269,7 +269,7 @@ test('MONITOR shows the token and the values of a plain master, and neither of a
       });
       monitor.write(`AUTH ${adminUser} ${adminPassword}\r\nMONITOR\r\n`);
       await waitFor('MONITOR to start', () => commands.startsWith('+OK\r\n+OK\r\n'));
-      const reply = await client.ask({ minionId: 'db-1', pillarenv: 'auto' });
+      const reply = await client.requestPillar({ minionId: 'db-1', pillarenv: 'auto' });
       assert.deepEqual(toPillarOrCode(reply), { role: 'none', password: 'of db-1' });
       const replyCommand = `"RPUSH" "${bridgeReplyKey('salt-1', reply.id)}"`;
       const hasWholeLine = () => commands.includes(replyCommand) && commands.endsWith('\r\n');
@@ -291,7 +291,7 @@ test('with BRIDGE_REQUIRE_SEALED, only a sealed master gets its pillar', async (
   await world.startMerger({ BRIDGE_REQUIRE_SEALED: 'true' });
   await waitFor(
     'an answer',
-    async () => (await master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok,
+    async () => (await master.sealed.requestPillar({ minionId: 'web-1', pillarenv: 'auto' })).ok,
   );
   assert.equal(toPillarOrCode(await ask()), 'forbidden');
 });

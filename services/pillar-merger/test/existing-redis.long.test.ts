@@ -95,7 +95,7 @@ async function waitUntilAnswered({ port }: Server): Promise<void> {
     bridgeKey: BRIDGE_PUBLIC_KEY,
   });
   await waitFor('a pillar', async () => {
-    assert.deepEqual(toPillarOrCode(await client.ask({ minionId: 'web-1', pillarenv: 'auto' })), {
+    assert.deepEqual(toPillarOrCode(await client.requestPillar({ minionId: 'web-1', pillarenv: 'auto' })), {
       role: 'any',
     });
     return true;

@@ -41,7 +41,7 @@ before(async () => {
   await world.addSecret(rootTarget, 'password', 'of root');
   await world.addPillar(minionTarget('web-1', 'salt-1'), 'n', 1);
   merger = await world.startMerger();
-  operator = await world.bus.as('operator');
+  operator = await world.bus.connectAs('operator');
   await waitFor('an answer', async () => typeof (await ask('web-1')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
@@ -49,7 +49,7 @@ after(() => world[Symbol.asyncDispose]());
 const explain = (pillarenv: string, minion_id = 'web-1', id = 'salt-1') =>
   operator.request(mergerExplain, { master: id, minion_id, pillarenv }, startTestCall());
 const ask = async (minionId: string) =>
-  toPillarOrCode(await master.client.ask({ minionId, pillarenv: 'auto' }));
+  toPillarOrCode(await master.client.requestPillar({ minionId, pillarenv: 'auto' }));
 
 test('omit_values leaves out both secret and plain values', async () => {
   const request = { master: 'salt-1', minion_id: 'web-1', pillarenv: 'auto' };
@@ -198,7 +198,7 @@ test("a task's pillars, including its secrets, reach only its minions and end wi
   await world.addSecret(target, 'password', 'of the task');
   await world.addPillar(target, 'version', '1.2');
   const fetchPillar = async (minionId: string, pillarenv = 'base,task:k1') =>
-    toPillarOrCode(await master.client.ask({ minionId, pillarenv }));
+    toPillarOrCode(await master.client.requestPillar({ minionId, pillarenv }));
   assert.deepEqual(await fetchPillar('web-1'), {
     role: 'none',
     n: 1,
@@ -225,7 +225,7 @@ test('explain works while the KMS is down', async () => {
 test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await ask('new-1'), 'unavailable', 'nobody there to register it');
   const registrations: string[] = [];
-  const api = await world.bus.as('pillar-api');
+  const api = await world.bus.connectAs('pillar-api');
   const registerRoute = createRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
     registrations.push(minion_id);
     assert.equal(token, master.token);
@@ -246,7 +246,7 @@ test("a minion's first request registers it through pillar-api", async () => {
 test("with register: false, an unknown minion gets a new minion's pillar without being registered", async () => {
   const lookupRequest = { minionId: 'typo-1', pillarenv: 'auto', register: false };
   const registrations: unknown[] = [];
-  const api = await world.bus.as('pillar-api');
+  const api = await world.bus.connectAs('pillar-api');
   const registerRoute = createRoute(estateRegisterMinion, async ({ minion_id, register }) => {
     registrations.push([minion_id, register]);
     return { collections: ['web', 'deleted-since'] };
@@ -254,14 +254,16 @@ test("with register: false, an unknown minion gets a new minion's pillar without
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
   await using _served = await api.serve(service, [registerRoute]);
   const pillar = { role: 'web', password: 'of root' };
-  assert.deepEqual(toPillarOrCode(await master.client.ask(lookupRequest)), pillar);
-  assert.deepEqual(toPillarOrCode(await master.client.ask(lookupRequest)), pillar);
+  assert.deepEqual(toPillarOrCode(await master.client.requestPillar(lookupRequest)), pillar);
+  assert.deepEqual(toPillarOrCode(await master.client.requestPillar(lookupRequest)), pillar);
   assert.deepEqual(registrations, [
     ['typo-1', false],
     ['typo-1', false],
   ]);
   // A registered minion gets its real pillar.
-  const knownMinionPillar = toPillarOrCode(await master.client.ask({ ...lookupRequest, minionId: 'web-1' }));
+  const knownMinionPillar = toPillarOrCode(
+    await master.client.requestPillar({ ...lookupRequest, minionId: 'web-1' }),
+  );
   assert.deepEqual(knownMinionPillar, { ...pillar, n: 1 });
   assert.equal(registrations.length, 2);
   assert.equal(await world.store.getMinion('salt-1', 'typo-1'), undefined);

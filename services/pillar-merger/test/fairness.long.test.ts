@@ -16,7 +16,7 @@ test("one master's hung requests leave room for another's, and readiness fails w
   await world.addSecret(minionTarget('sealed', 'greedy'), 'password', 'x');
   await world.addSecret(minionTarget('sealed', 'modest'), 'password', 'x');
   const merger = await world.startMerger({ MERGER_CONCURRENCY: String(CONCURRENCY) });
-  const askPlain = () => modest.client.ask({ minionId: 'plain', pillarenv: 'auto' });
+  const askPlain = () => modest.client.requestPillar({ minionId: 'plain', pillarenv: 'auto' });
   const isReady = async () => (await fetch(`${merger.url}/readyz`)).ok;
   await waitFor('an answer', async () => (await askPlain()).ok);
   await waitFor('ready', isReady);
@@ -25,7 +25,7 @@ test("one master's hung requests leave room for another's, and readiness fails w
   await world.kms.kill('SIGSTOP');
   const flood = (client: typeof greedy.client) =>
     Array.from({ length: 4 * CONCURRENCY }, () =>
-      client.ask({ minionId: 'sealed', pillarenv: 'auto' }).catch(() => undefined),
+      client.requestPillar({ minionId: 'sealed', pillarenv: 'auto' }).catch(() => undefined),
     );
   const hanging = flood(greedy.client);
   await waitFor('them to be under way', async () => (await countPending('greedy')) >= CONCURRENCY / 2);

@@ -29,7 +29,7 @@ after(() => world[Symbol.asyncDispose]());
 
 /** Returns the whole pillar or an error code. */
 async function fetchOutcome(ttlMs = 2000): Promise<unknown> {
-  const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs });
+  const reply = await master.client.requestPillar({ minionId: 'web-1', pillarenv: 'auto', ttlMs });
   return toPillarOrCode(reply);
 }
 
@@ -80,7 +80,7 @@ test('a request gets an error before its deadline if the KMS hangs', async () =>
 test('the merger recovers after Redis restarts empty', async () => {
   await world.redis.restart();
   await waitFor('the alive key', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 1);
-  await world.admit('salt-1');
+  await world.createRedisUser('salt-1');
   await waitFor('an answer', isServing);
 });
 
@@ -90,7 +90,7 @@ test('requests get unavailable rather than silence if Redis restarts while the s
   await waitForErrorCode('unavailable');
   await world.redis.restart();
   await waitFor('the alive key', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 1);
-  await world.admit('salt-1');
+  await world.createRedisUser('salt-1');
   await waitFor('the answer', async () => (await fetchOutcome().catch(() => undefined)) === 'unavailable');
   await rename(movedPath, world.storePath);
   await waitFor('an answer', isServing);
@@ -125,7 +125,7 @@ test('a merger may start before its Redis', async () => {
   );
   await world.redis.restart();
   await waitFor('it to be ready', async () => (await fetch(`${early.url}/readyz`)).ok);
-  await world.admit('salt-1');
+  await world.createRedisUser('salt-1');
   await waitFor('an answer', isServing);
   await early.kill('SIGTERM');
   assert.doesNotMatch(await readFile(early.logFile, 'utf8'), /a job failed/u);
@@ -173,7 +173,7 @@ test('requests get unavailable while the store is down, and succeed once it is b
 test('while the bus is down, no secret is decrypted and no denial goes unaudited', async () => {
   await world.bus.nats.kill('SIGKILL');
   await waitForErrorCode('kms_unavailable');
-  const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging' });
+  const refused = await master.client.requestPillar({ minionId: 'web-1', pillarenv: 'staging' });
   assert.equal(toPillarOrCode(refused), 'unavailable');
   await world.bus.nats.restart();
   await waitFor('an answer', isServing);

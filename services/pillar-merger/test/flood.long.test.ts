@@ -28,7 +28,7 @@ after(() => world[Symbol.asyncDispose]());
 async function assertGoodIsServed(): Promise<void> {
   await waitFor('an answer', async () => {
     const reply = await goodMaster.client
-      .ask({ minionId: 'web-1', pillarenv: 'auto' })
+      .requestPillar({ minionId: 'web-1', pillarenv: 'auto' })
       .catch(() => undefined);
     return reply !== undefined && (toPillarOrCode(reply) as { role?: string }).role === 'any';
   });
@@ -107,7 +107,7 @@ test('a flood is trimmed to the limit, counted, and audited once', async () => {
 });
 
 async function readFloodRecords() {
-  const records = await world.records();
+  const records = await world.readRecords();
   return records.filter(
     (record) =>
       record.user.username === `master:${HOSTILE}` && record.responseStatus?.reason === 'overloaded',

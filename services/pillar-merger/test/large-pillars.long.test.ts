@@ -41,14 +41,14 @@ before(async () => {
     await world.addPillar(minionTarget('web-7', 'salt-1'), `blob-${i}`, 'x'.repeat(LIMITS.valueBytes - 64));
   }
   merger = await world.startMerger();
-  hookRunner = await world.bus.as('hook-runner');
-  operator = await world.bus.as('operator');
+  hookRunner = await world.bus.connectAs('hook-runner');
+  operator = await world.bus.connectAs('operator');
   await waitFor('an answer', async () => typeof (await ask('web-0')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
 
 const ask = async (minionId: string) =>
-  toPillarOrCode(await master.client.ask({ minionId, pillarenv: 'base' }));
+  toPillarOrCode(await master.client.requestPillar({ minionId, pillarenv: 'base' }));
 const compile = (ids: readonly string[]) =>
   hookRunner.request(
     mergerCompile,
@@ -112,7 +112,8 @@ test('256 large merges at once stay within the byte budget, and their wait count
   await world.addMinion('salt-2', 'web');
   await world.addSecret(target, 'password', 'sesame');
   await world.addPillar(target, 'blob', BLOB);
-  const askOnce = async () => toPillarOrCode(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
+  const askOnce = async () =>
+    toPillarOrCode(await client.requestPillar({ minionId: 'web', pillarenv: 'blobs' }));
   await waitFor('an answer', async () => typeof (await askOnce()) === 'object');
   const readGauges = async () => {
     const text = await (await fetch(`${merger.url}/metrics`)).text();

@@ -28,7 +28,7 @@ test('Sentinels that may only name the primary count as working, and losing ever
     waitFor(
       `${working} working members`,
       async () => {
-        await watch.look(t);
+        await watch.refresh(t);
         const down = watch.list().flatMap((member) => (member.fault === null ? [] : member.address));
         assert.deepEqual([watch.list().length - down.length, down], [working, faulty]);
         return true;

@@ -28,10 +28,10 @@ before(async () => {
 });
 after(() => world[Symbol.asyncDispose]());
 
-const ask = (minionId: string, pillarenv = 'auto') => master.client.ask({ minionId, pillarenv });
+const ask = (minionId: string, pillarenv = 'auto') => master.client.requestPillar({ minionId, pillarenv });
 
 async function readMinionRecords(minionId: string): Promise<readonly AuditEvent[]> {
-  const records = await world.records();
+  const records = await world.readRecords();
   return records.filter(
     (record) => record.objectRef?.subresource === 'pillar' && record.objectRef.name === minionId,
   );
@@ -67,7 +67,7 @@ test('concurrent merges each get an audit record, in fewer messages', async () =
 
 test('concurrent merges with secrets each get an audit record, in fewer messages', async () => {
   const countRecords = async () =>
-    (await world.records()).filter((record) => record.objectRef?.name === 'secret-1').length;
+    (await world.readRecords()).filter((record) => record.objectRef?.name === 'secret-1').length;
   const [before, messagesBefore] = [await countRecords(), await countAuditMessages()];
   const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
   assert.ok(replies.every((reply) => reply.ok));
@@ -84,7 +84,7 @@ test('the record of a slow merge or refusal says when its request was received',
     if (minion_id === 'refused-1') throw new ColonnadeError('forbidden', 'not this one');
     return { collections: [] };
   });
-  const api = await world.bus.as('pillar-api');
+  const api = await world.bus.connectAs('pillar-api');
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
   await using _served = await api.serve(service, [registerSlowly]);
   const codes = { 'new-1': 200, 'refused-1': 403 };
@@ -121,7 +121,7 @@ test('no merge is answered until the audit stream is back', async () => {
 });
 
 async function countAuditMessages(): Promise<number> {
-  const observer = await world.bus.witness();
+  const observer = await world.bus.connectObserver();
   const info = await observer.request('$JS.API.STREAM.INFO.AUDIT');
   await observer.close();
   return info.json<{ state: { messages: number } }>().state.messages;

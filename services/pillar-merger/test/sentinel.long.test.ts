@@ -72,7 +72,9 @@ async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<voi
     REDIS_SENTINELS: `127.0.0.1:${await findFreePort()}, 127.0.0.1:${port}`,
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await waitForFirstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  const reply = await waitForFirstReply(() =>
+    master.sealed.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }),
+  );
   assert.deepEqual(toPillarOrCode(reply), { role: 'any' });
 
   await using newPrimary = await startTestRedis({
@@ -90,7 +92,7 @@ async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<voi
       limitMs: 60_000,
     });
     await using moved = connectBridge({ ...master.login, port: otherPort, bridgeKey: BRIDGE_PUBLIC_KEY });
-    const next = await waitForFirstReply(() => moved.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+    const next = await waitForFirstReply(() => moved.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }));
     assert.deepEqual(toPillarOrCode(next), { role: 'any' });
   } finally {
     admin.disconnect();

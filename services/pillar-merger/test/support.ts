@@ -67,8 +67,8 @@ export type MergerTestWorld = AsyncDisposable &
     /** The password of every master's Redis user. */
     masterPassword: string;
     /** Recreates a master's Redis user, which a restart removes. */
-    admit(master: string): Promise<void>;
-    records(): Promise<readonly AuditEvent[]>;
+    createRedisUser(master: string): Promise<void>;
+    readRecords(): Promise<readonly AuditEvent[]>;
   };
 
 export { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
@@ -99,7 +99,7 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
   const store = resources.use(await openSqliteStore({ path: storePath }));
   const admin = connectAdmin(redis);
   resources.defer(() => admin.disconnect());
-  const api = await bus.as('pillar-api');
+  const api = await bus.connectAs('pillar-api');
   const estate = createEstateWriter(store, api);
   const issueToken = async (master: string, lifetimeS = 3600) => {
     const request = { master, lifetime_s: lifetimeS };
@@ -115,7 +115,7 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
     REDIS_USER,
     REDIS_PASSWORD: mergerPassword,
     NATS_URL: bus.nats.url,
-    NATS_NKEY_SEED: bus.nkeySeedOf('pillar-merger'),
+    NATS_NKEY_SEED: bus.getNkeySeed('pillar-merger'),
     OPS_PORT: '0',
   };
   return {
@@ -126,9 +126,9 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
     storePath,
     admin,
     ...estate,
-    ...createMasters({ redis, admin, estate, issueToken, owned: resources }),
+    ...createMasters({ redis, admin, estate, issueToken, resources }),
     startMerger: createMergerStarter(dir, env, resources),
-    records: () => readRecords(bus),
+    readRecords: () => readRecords(bus),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
@@ -159,16 +159,16 @@ type MasterDeps = {
   admin: Redis;
   estate: EstateWriter;
   issueToken: (master: string) => Promise<{ token: string; jti: string }>;
-  owned: AsyncDisposableStack;
+  resources: AsyncDisposableStack;
 };
 
-function createMasters({ redis, admin, estate, issueToken, owned: resources }: MasterDeps) {
+function createMasters({ redis, admin, estate, issueToken, resources }: MasterDeps) {
   const password = randomBytes(12).toString('hex');
   const createRedisUser = async (master: string) => {
     await admin.call('ACL', 'SETUSER', masterRedisUser(master), ...buildMasterAclRules(master, password));
   };
   return {
-    admit: createRedisUser,
+    createRedisUser,
     masterPassword: password,
     async addMaster(
       id: string,
@@ -199,7 +199,7 @@ async function startKms(dir: string, bus: RealBus, adminToken: string): Promise<
       PILLARS_KEK_B64: randomBytes(32).toString('base64'),
       BOOTSTRAP_TOKEN_FILE: tokenFile,
       NATS_URL: bus.nats.url,
-      NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
+      NATS_NKEY_SEED: bus.getNkeySeed('crypto-kms'),
       OPS_PORT: '0',
     },
   });
@@ -222,7 +222,7 @@ async function signGrant(apiToken: string, act: GrantAction, res: string): Promi
 }
 
 async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
-  const observer = await bus.witness();
+  const observer = await bus.connectObserver();
   const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
   const records: AuditEvent[] = [];

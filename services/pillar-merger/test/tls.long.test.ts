@@ -70,7 +70,9 @@ test('a merger answers over TLS with the configured CA, and tells health when th
     REDIS_CA_FILE: tempPath('ca.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await waitForFirstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  const reply = await waitForFirstReply(() =>
+    master.client.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }),
+  );
   assert.deepEqual(toPillarOrCode(reply), { role: 'any' });
   // The merger briefly opens a third connection to read Redis's ACL log.
   const mergerConnections = await waitFor('two connections', async () => {
@@ -80,7 +82,7 @@ test('a merger answers over TLS with the configured CA, and tells health when th
   });
   for (const line of mergerConnections) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
   await using health = await startHealthApi(world.bus);
-  await health.untilNamed(
+  await health.waitForFinding(
     'own_certificate',
     new RegExp(`of Redis at localhost:${port} expires within 2 days`, 'u'),
   );
@@ -104,7 +106,9 @@ test('a certificate from a new CA is accepted without a restart', async () => {
   await copyFile(authority.certFile, tempPath('trusted.crt'));
   await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
   const isAnswered = async () => {
-    const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }).catch(() => undefined);
+    const reply = await master.client
+      .requestPillar({ minionId: 'web-1', pillarenv: 'auto' })
+      .catch(() => undefined);
     return reply?.ok === true;
   };
   await waitFor('an answer over the new certificate', isAnswered);

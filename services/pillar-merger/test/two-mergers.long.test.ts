@@ -28,14 +28,14 @@ test('when one of two mergers is killed, every request gets one correct reply or
   // to arrive.
   for (const { url } of mergers) {
     await waitFor('a first answer of each', async () => {
-      await master.client.ask({ minionId: 'web-0', pillarenv: 'auto' });
+      await master.client.requestPillar({ minionId: 'web-0', pillarenv: 'auto' });
       return /_requests_total\{code="ok"[^}]*\} [1-9]/u.test(await (await fetch(`${url}/metrics`)).text());
     });
   }
 
   // A slow request is never taken over while its merger is alive.
   await world.kms.kill('SIGSTOP');
-  const slow = master.client.ask({ minionId: 'web-1', pillarenv: 'auto' });
+  const slow = master.client.requestPillar({ minionId: 'web-1', pillarenv: 'auto' });
   await delay(1.5 * CLAIM_IDLE_MS);
   await world.kms.kill('SIGCONT');
   assert.deepEqual(toPillarOrCode(await slow), { role: 'any', me: 'web-1', password: 'secret of web-1' });
@@ -48,7 +48,7 @@ test('when one of two mergers is killed, every request gets one correct reply or
     const minionId = `web-${index % MINIONS}`;
     // Alternate between plain and sealed requests, so that both kinds are taken over.
     const reply = await (index % 2 === 0 ? master.client : master.sealed)
-      .ask({ minionId, pillarenv: 'auto' })
+      .requestPillar({ minionId, pillarenv: 'auto' })
       .catch((error) => void console.log(String(error)));
     if (reply === undefined) {
       counts.none += 1;

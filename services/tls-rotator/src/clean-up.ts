@@ -20,8 +20,8 @@ export async function finalizeIngress(ingress: IngressTls, deps: ReconcileDeps):
   const spec = tryParseSpec(ingress);
   const unfinishedRollout = spec === undefined ? undefined : await finishNodes(ingress, spec, deps);
   if (unfinishedRollout !== undefined) {
-    deps.telemetry.deletionWaits({ name: metadata.name, message: unfinishedRollout.message });
-    return Math.max(unfinishedRollout.againMs ?? 0, RETRY_MS);
+    deps.telemetry.deletionBlocked({ name: metadata.name, message: unfinishedRollout.message });
+    return Math.max(unfinishedRollout.requeueMs ?? 0, RETRY_MS);
   }
   if (spec?.deletionPolicy === 'Delete') await deleteOwnedSecrets(ingress, spec, () => true, deps);
   const finalizers = metadata.finalizers.filter((name) => name !== FINALIZER);
@@ -31,7 +31,7 @@ export async function finalizeIngress(ingress: IngressTls, deps: ReconcileDeps):
     .catch(undefinedIfNotFound);
   deps.sync.forget(metadata.uid);
   deps.roller.forget(metadata.uid);
-  deps.prover.forget(metadata.uid);
+  deps.hostChecker.forget(metadata.uid);
   await deps.recorder.removed(ingress);
   return deps.resyncMs;
 }
@@ -71,14 +71,14 @@ export async function deleteOwnedSecrets(
   shouldDelete: (namespace: string) => boolean,
   { client, watches, recorder }: ReconcileDeps,
 ): Promise<void> {
-  const secrets = watches.secretsNamed(secretName);
-  await secrets.listed();
+  const secrets = watches.watchSecrets(secretName);
+  await secrets.waitUntilListed();
   const { uid: owner } = ingress.metadata;
   const deletions: SecretChange[] = [];
   for (const [key, existing] of [...secrets.entries()]) {
     const namespace = key.split('/', 1)[0] as string;
     if (existing.createdFor !== owner || !shouldDelete(namespace)) continue;
-    if (await deleteOwnedSecret(client, { namespace, secretName, seen: existing, owner }))
+    if (await deleteOwnedSecret(client, { namespace, secretName, existing, owner }))
       deletions.push({ namespace, outcome: 'deleted' });
   }
   await recorder.secretsChanged(ingress, secretName, deletions);

@@ -24,7 +24,7 @@ export async function readConfirmedSource(
   deps: Pick<ReconcileDeps, 'client' | 'watches' | 'allowed'>,
 ): Promise<SourceResult> {
   const sourceResult = await readSource(deps.client, spec);
-  const source = sourceResult.ok ? sourceResult.source : sourceResult.coming;
+  const source = sourceResult.ok ? sourceResult.source : sourceResult.upcomingSource;
   if (source === undefined) return sourceResult;
   const { name, annotations } = ingress.metadata;
   const { leafFingerprint, crt } = source.facts;
@@ -36,7 +36,7 @@ export async function readConfirmedSource(
   const job = await buildSyncJob(ingress, spec, source, deps);
   if (typeof job === 'string') return { ok: false, reason: 'NotPermitted', message: job };
   const targetLeaves = job.selection.targets
-    .filter((namespace) => job.rivalIn(namespace) === undefined)
+    .filter((namespace) => job.findOtherOwner(namespace) === undefined)
     .flatMap((namespace) => job.targets.get(namespace)?.leaf ?? []);
   // Before the first rotation, compare against the certificates in all targets.
   const acceptedLeaf = targetLeaves.find(({ fingerprint }) => fingerprint === acceptedFingerprint);

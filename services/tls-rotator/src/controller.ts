@@ -6,11 +6,11 @@ import { createHostChecker } from './served/prover.ts';
 import { type IngressTlsSpec, validateSpec } from './spec.ts';
 import { startWatches, type Watches } from './watches.ts';
 
-export type ControllerDeps = Omit<ReconcileDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
+export type ControllerDeps = Omit<ReconcileDeps, 'watches' | 'hostChecker' | 'stop'> & { silenceMs: number };
 
 export type Controller = AsyncDisposable & {
   /** Checks every IngressTLS. Call it when this replica becomes the leader. */
-  kick(): void;
+  reconcileAll(): void;
   isSynced(): boolean;
   watches: Watches;
 };
@@ -24,7 +24,7 @@ export function startController(deps: ControllerDeps): Controller {
       watches,
       listSpecs().map(({ spec }) => spec),
     );
-    return await reconcile(name, { ...deps, watches, prover: hostChecker, stop });
+    return await reconcile(name, { ...deps, watches, hostChecker, stop });
   };
   const passes = createReconcileJobs({ runPass, exists, telemetry });
   const hostChecker = createHostChecker(client, resyncMs, passes.wake);
@@ -40,12 +40,12 @@ export function startController(deps: ControllerDeps): Controller {
   const watches: Watches = startWatches(client, {
     relistMs: resyncMs,
     silenceMs,
-    watcher: telemetry,
+    telemetry,
     onIngress(name) {
       // Adding or removing one IngressTLS's claim on a Secret changes what the others may write.
       wakeAll();
       if (exists(name)) return;
-      telemetry.gone(name);
+      telemetry.ingressDeleted(name);
       // Run one last pass to stop the watches that only this IngressTLS needed.
       passes.wake(name);
     },
@@ -59,7 +59,7 @@ export function startController(deps: ControllerDeps): Controller {
   });
 
   return {
-    kick: wakeAll,
+    reconcileAll: wakeAll,
     watches,
     isSynced: () => watches.ingresses.isSynced() && watches.namespaces.isSynced(),
     async [Symbol.asyncDispose]() {
@@ -73,7 +73,7 @@ export function startController(deps: ControllerDeps): Controller {
 /** Watches only the Secrets whose names appear in a spec. */
 async function syncSecretWatches(watches: Watches, specs: readonly IngressTlsSpec[]): Promise<void> {
   const names = new Set(specs.flatMap((spec) => [spec.secretName, spec.sourceSecretRef.name]));
-  for (const name of names) watches.secretsNamed(name);
+  for (const name of names) watches.watchSecrets(name);
   await watches.keepOnly(names);
 }
 

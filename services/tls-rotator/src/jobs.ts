@@ -26,16 +26,16 @@ export function rotatorJobs({ leadership, fitness, leaseMs, bus, spool, telemetr
     // Renews the Kubernetes Lease `tls-rotator`. Only the Lease holder changes the cluster.
     renewLease: {
       everyMs: leaseMs / 4,
-      run: () => (fitness.standsDown() ? leadership.lapse() : leadership.renew()),
+      run: () => (fitness.isStandingDown() ? leadership.lapse() : leadership.renew()),
       finish: leadership.release,
       logFailure: (error) => telemetry.leaseFailed(toColonnadeError(error)),
     },
     // Retries until the first connection succeeds. After that, the client reconnects by itself.
     connectBus: {
       run: bus.connect,
-      logFailure(error, { inARow }) {
+      logFailure(error, { consecutiveFailures }) {
         if (bus.isConnected()) telemetry.servingFailed(error);
-        else if (inARow === 1) telemetry.busUnreachable(error);
+        else if (consecutiveFailures === 1) telemetry.busUnreachable(error);
       },
     },
     // Each new audit record or event wakes this job.

@@ -26,7 +26,7 @@ export type ReconcileDeps = {
   watches: Watches;
   sync: SecretSync;
   roller: NodeRoller;
-  prover: HostChecker;
+  hostChecker: HostChecker;
   allowed: Allowlist;
   isLeader: () => boolean;
   telemetry: Telemetry;
@@ -60,7 +60,7 @@ export function createChangeDetector(
   { sourceSecretRef: source }: IngressTlsSpec,
   { watches, allowed }: { watches: Watches; allowed: Allowlist },
 ): () => boolean {
-  const secrets = watches.secretsNamed(source.name);
+  const secrets = watches.watchSecrets(source.name);
   const getVersion = () => secrets.get(`${source.namespace}/${source.name}`)?.resourceVersion;
   const getGeneration = () => watches.ingresses.get(name)?.metadata.generation;
   const initial = { version: getVersion(), generation: getGeneration() };
@@ -116,9 +116,9 @@ export async function buildSyncJob(
   { watches, allowed }: { watches: Watches; allowed: Allowlist },
 ): Promise<SyncJob | string> {
   const { secretName } = spec;
-  const secrets = watches.secretsNamed(secretName);
+  const secrets = watches.watchSecrets(secretName);
   try {
-    await secrets.listed();
+    await secrets.waitUntilListed();
   } catch (error) {
     if (toColonnadeError(error).code !== 'forbidden') throw error;
     return `tls-rotator is not allowed to list Secrets named ${secretName}: ${GRANT_ACCESS_HINT}`;
@@ -137,15 +137,15 @@ export async function buildSyncJob(
     createIfMissing: spec.createIfMissing,
     data: source.data,
     selection,
-    rivalIn(namespace) {
+    findOtherOwner(namespace) {
       const owner = findSecretOwner(claims, secretName, namespace, labels.get(namespace));
       return owner === ingress.metadata.name ? undefined : owner;
     },
-    whyKeep: createHostGuard(ingress, source),
+    findKeepReason: createHostGuard(ingress, source),
     retry: ingress.metadata.annotations?.[RETRY_ANNOTATION],
     targets: {
       get: (namespace) => secrets.get(`${namespace}/${secretName}`),
-      note: (secret) => secrets.note(secret),
+      recordWrite: (secret) => secrets.recordWrite(secret),
     },
   };
 }
@@ -156,7 +156,7 @@ export async function buildSyncJob(
 function createHostGuard(
   { metadata: { name, annotations } }: IngressTls,
   { facts }: TlsSource,
-): SyncJob['whyKeep'] {
+): SyncJob['findKeepReason'] {
   const nextLeaf = parseLeafCertificate(facts.crt);
   if (
     nextLeaf === undefined ||

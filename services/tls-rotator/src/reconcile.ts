@@ -46,7 +46,7 @@ export async function reconcile(name: string, deps: ReconcileDeps): Promise<numb
   deps.telemetry.passEnded(name);
   // Dropping the old CA may be overdue by now.
   if (shouldKeepOldCa((ingress.status ?? {}) as IngressTlsStatus) && !shouldKeepOldCa(status)) return SOON_MS;
-  return Math.min(passResult.againMs ?? resyncMs, resyncMs);
+  return Math.min(passResult.requeueMs ?? resyncMs, resyncMs);
 }
 
 async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<ReconcileResult> {
@@ -57,17 +57,17 @@ async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<Reconc
   const source = sourceResult.ok ? sourceResult.source : undefined;
   const servedSinceMs = getServedSinceMs(status, source);
   const isOutdated = createChangeDetector(ingress, spec, deps);
-  const nodes = await rollNodes(ingress, deps, { spec, found: sourceResult, source, status, isOutdated });
+  const nodes = await rollNodes(ingress, deps, { spec, sourceResult, source, status, isOutdated });
   const base: ReconcileResult = {
     paused: spec.paused,
     verify: spec.verify,
     source: sourceResult,
-    ...(nodes === undefined ? {} : { nodes, againMs: nodes.againMs }),
+    ...(nodes === undefined ? {} : { nodes, requeueMs: nodes.requeueMs }),
   };
   const { enabled } = spec.apiServerOIDC;
   if (!sourceResult.ok && sourceResult.validAtMs !== undefined)
-    base.againMs = Math.min(
-      base.againMs ?? deps.resyncMs,
+    base.requeueMs = Math.min(
+      base.requeueMs ?? deps.resyncMs,
       Math.max(SOON_MS, sourceResult.validAtMs - Date.now()),
     );
   if (!sourceResult.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
@@ -75,13 +75,13 @@ async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<Reconc
   const job = await buildSyncJob(ingress, spec, sourceResult.source, deps);
   if (typeof job === 'string') return { ...base, denied: job };
   const secrets = await syncSecrets(ingress, spec, job, deps);
-  const namespaces = job.selection.targets.filter((namespace) => job.rivalIn(namespace) === undefined);
+  const namespaces = job.selection.targets.filter((namespace) => job.findOtherOwner(namespace) === undefined);
   const check = { spec, namespaces, expected: sourceResult.source.facts.leafFingerprint };
-  const hostCheck = spec.verify.enabled ? deps.prover.latest(ingress, check) : undefined;
+  const hostCheck = spec.verify.enabled ? deps.hostChecker.poll(ingress, check) : undefined;
   const trust = computeTrustStatus(spec, sourceResult.source, secrets, servedSinceMs);
   const retryMs =
     secrets.retryAtMs === undefined ? undefined : Math.max(SOON_MS, secrets.retryAtMs - Date.now());
-  const delaysMs = [base.againMs, retryMs, trust?.againMs, hostCheck?.againMs].filter(
+  const delaysMs = [base.requeueMs, retryMs, trust?.requeueMs, hostCheck?.requeueMs].filter(
     (ms) => ms !== undefined,
   );
   return {
@@ -89,7 +89,7 @@ async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<Reconc
     secrets,
     served: hostCheck?.served,
     ...(trust === undefined ? {} : { trust }),
-    ...(delaysMs.length === 0 ? {} : { againMs: Math.min(...delaysMs) }),
+    ...(delaysMs.length === 0 ? {} : { requeueMs: Math.min(...delaysMs) }),
   };
 }
 
@@ -98,13 +98,13 @@ async function rollNodes(
   deps: ReconcileDeps,
   job: {
     spec: IngressTlsSpec;
-    found: SourceResult;
+    sourceResult: SourceResult;
     source: TlsSource | undefined;
     status: IngressTlsStatus;
     isOutdated: () => boolean;
   },
 ): Promise<RolloutResult | undefined> {
-  const { spec, found, source, status, isOutdated } = job;
+  const { spec, sourceResult, source, status, isOutdated } = job;
   const { enabled } = spec.apiServerOIDC;
   const { roller, isLeader, watches, stop } = deps;
   if (!enabled && !hasLeftoverNodeWork(spec, status, deps.allowed)) return undefined;
@@ -113,9 +113,11 @@ async function rollNodes(
     const latest = watches.ingresses.get(ingress.metadata.name) ?? ingress;
     // The API server that is restarting may be the one we talk to. If the write fails, the next pass updates the
     // status.
-    await writeStatus(latest, { source: found, nodes, paused: spec.paused, verify: spec.verify }, deps).catch(
-      () => undefined,
-    );
+    await writeStatus(
+      latest,
+      { source: sourceResult, nodes, paused: spec.paused, verify: spec.verify },
+      deps,
+    ).catch(() => undefined);
   };
   return roller.roll({
     ingress,
@@ -163,7 +165,7 @@ async function patchStatus(
 ): Promise<void> {
   const path = ingressTlsPath(metadata.name, 'status');
   const body = { status };
-  watches.ingresses.note(await client.request<IngressTls>('PATCH', path, { body, type: MERGE_PATCH }));
+  watches.ingresses.recordWrite(await client.request<IngressTls>('PATCH', path, { body, type: MERGE_PATCH }));
 }
 
 function computeTrustStatus(
@@ -187,18 +189,18 @@ function computeTrustStatus(
     nowMs,
   });
   // The drop is already due, so leave it to the next pass.
-  if (dropAtMs === undefined) return servedSinceMs === undefined ? { ...base, againMs: SOON_MS } : base;
+  if (dropAtMs === undefined) return servedSinceMs === undefined ? { ...base, requeueMs: SOON_MS } : base;
   return {
     ...base,
     dropOldAt: new Date(dropAtMs).toISOString(),
-    againMs: Math.max(SOON_MS, dropAtMs - nowMs),
+    requeueMs: Math.max(SOON_MS, dropAtMs - nowMs),
   };
 }
 
 async function addFinalizer({ metadata }: IngressTls, { client, watches }: ReconcileDeps): Promise<void> {
   const finalizers = [...(metadata.finalizers ?? []), FINALIZER];
   const body = { metadata: { resourceVersion: metadata.resourceVersion, finalizers } };
-  watches.ingresses.note(
+  watches.ingresses.recordWrite(
     await client.request<IngressTls>('PATCH', ingressTlsPath(metadata.name), { body, type: MERGE_PATCH }),
   );
 }
@@ -221,7 +223,7 @@ async function writeStatus(
   );
   const after: IngressTlsStatus = { ...fields, observedGeneration: generation, conditions };
   const stages = passResult.source?.ok ? passResult.source.source.facts.stages : undefined;
-  deps.telemetry.statusIs({ name: ingress.metadata.name, status: after, stages });
+  deps.telemetry.recordStatus({ name: ingress.metadata.name, status: after, stages });
   const isSame = isSameStatus(before, after);
   if (isSame && !passResult.secrets?.written.length) return after;
   if (!isSame) await patchStatus(ingress, buildStatusPatch(before, after), deps);

@@ -58,14 +58,14 @@ export async function createTlsRotator(
   const spool: Spool = await openSpool(config.spoolDir, bus.publish, telemetry, () =>
     jobs.publishSpool.wake(),
   );
-  const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, started: resources });
+  const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, resources });
   const allowed: Allowlist = {
     sourceNamespaces: config.sourceNamespaces,
     pathPrefixes: config.pathPrefixes,
     nodeAddresses: config.nodeAddresses ?? { check: () => false },
   };
   let controller: Controller | undefined;
-  const leadership = setUpLeadership(config, client, telemetry, () => controller?.kick());
+  const leadership = setUpLeadership(config, client, telemetry, () => controller?.reconcileAll());
   const checkWatches = (): void => {
     if (controller?.isSynced() !== true)
       throw new Error('tls-rotator has not yet loaded its resources from the API server');
@@ -129,12 +129,12 @@ type Deps = {
   telemetry: Telemetry;
   logger: Logger;
   metrics: Metrics;
-  started: AsyncDisposableStack;
+  resources: AsyncDisposableStack;
 };
 
 function openRecorder(
   config: TlsRotatorConfig,
-  { spool, client, telemetry, logger, metrics, started }: Deps,
+  { spool, client, telemetry, logger, metrics, resources }: Deps,
 ): ActivityRecorder {
   // A record counts as stored once it is in the spool, which delivers it to NATS later.
   const spoolBus = {
@@ -144,11 +144,11 @@ function openRecorder(
     },
     isConnected: () => true,
   };
-  const { auditor } = started.use(
+  const { auditor } = resources.use(
     openAuditor({ bus: spoolBus, service: 'tls-rotator', config, logger, metrics }),
   );
   const username = `system:serviceaccount:${config.namespace}:tls-rotator`;
-  return createActivityRecorder({ client, spool, auditor, username, failed: telemetry.recordingFailed });
+  return createActivityRecorder({ client, spool, auditor, username, onError: telemetry.recordingFailed });
 }
 
 function setUpLeadership(
@@ -163,12 +163,12 @@ function setUpLeadership(
     identity: `${config.identity ?? hostname()}_${randomUUID()}`,
     durationMs: config.leaseMs,
     onGained: () => {
-      telemetry.leaderIs(true);
+      telemetry.leadershipChanged(true);
       onGained();
     },
     onLost: () => {
-      telemetry.leaderIs(false);
-      telemetry.notLeading();
+      telemetry.leadershipChanged(false);
+      telemetry.resetLeaderGauges();
     },
   });
 }

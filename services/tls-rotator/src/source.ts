@@ -20,7 +20,7 @@ export type SourceResult =
       /** When the source will become valid, in epoch milliseconds. */
       validAtMs?: number;
       /** The source as it will be at `validAtMs`. */
-      coming?: TlsSource;
+      upcomingSource?: TlsSource;
       /** Whether a target's certificate expires before `validAtMs`. */
       leavesGap?: boolean;
     };
@@ -89,7 +89,7 @@ function validateSourceSecret(
     reason: 'SourceNotYetValid',
     message,
     validAtMs,
-    coming: buildSource(futureVerdict.facts),
+    upcomingSource: buildSource(futureVerdict.facts),
   };
 }
 

@@ -25,7 +25,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
 function createWatchTelemetry(
   logger: Logger,
   metrics: Metrics,
-): ReflectorTelemetry & { leaderIs(isLeader: boolean): void; leaseFailed(error: ColonnadeError): void } {
+): ReflectorTelemetry & {
+  leadershipChanged(isLeader: boolean): void;
+  leaseFailed(error: ColonnadeError): void;
+} {
   const relists = metrics.counter('tls_relists_total', 'Full lists of Kubernetes objects requested.', []);
   const brokenWatches = metrics.counter('tls_watches_broken_total', 'Watches that failed or went silent.', [
     'why',
@@ -39,10 +42,10 @@ function createWatchTelemetry(
     },
     watchFailed(path, error) {
       brokenWatches.inc({ why: error.code });
-      metrics.flow('job', 'watchKubernetes').failed(error, WATCH_RETRY_MS);
+      metrics.flow('job', 'watchKubernetes').recordFailure(error, WATCH_RETRY_MS);
       logger.warn({ path, code: error.code, err: error }, 'watch failed');
     },
-    leaderIs(isLeader) {
+    leadershipChanged(isLeader) {
       leader.set(isLeader ? 1 : 0);
       logger.info({ leader: isLeader }, 'leadership');
     },
@@ -105,13 +108,13 @@ function createSpoolTelemetry(logger: Logger, metrics: Metrics) {
   return {
     pending(count: number) {
       pendingGauge.set(count);
-      spool.waiting(count);
+      spool.setQueueLength(count);
       if (count === 0) isBusDown = false;
     },
     lost(count: number, error?: unknown) {
       lostCounter.inc(count);
-      spool.dropped(count, 'the spool was full');
-      if (error !== undefined) spool.failed(error);
+      spool.recordDrops(count, 'the spool was full');
+      if (error !== undefined) spool.recordFailure(error);
       logger.error({ count, err: error }, 'could not save a record to the spool');
     },
     publishFailed(error: ColonnadeError) {
@@ -165,9 +168,9 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
     passEnded(name: string) {
       passes.inc({ outcome: 'ok' });
-      metrics.flow('rotations', name).recovered();
+      metrics.flow('rotations', name).recordRecovery();
     },
-    statusIs({
+    recordStatus({
       name,
       status,
       stages,
@@ -197,19 +200,19 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
         warn_at_ms: stages.warnAtMs,
         urgent_at_ms: stages.urgentAtMs,
       })),
-    deletionWaits: (fields: { name: string; message: string }) =>
+    deletionBlocked: (fields: { name: string; message: string }) =>
       logger.warn(fields, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
-      metrics.flow('rotations', name).failed(error, PASS_RETRY_MS);
+      metrics.flow('rotations', name).recordFailure(error, PASS_RETRY_MS);
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');
     },
     /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */
-    notLeading() {
+    resetLeaderGauges() {
       for (const gauge of [targets, expiry, warning, urgent, condition]) gauge.reset();
       acceptedStages.clear();
     },
-    gone(name: string) {
+    ingressDeleted(name: string) {
       acceptedStages.delete(name);
       for (const gauge of [expiry, warning, urgent]) gauge.remove({ ingresstls: name });
       for (const state of TARGET_OUTCOMES) targets.remove({ ingresstls: name, state });

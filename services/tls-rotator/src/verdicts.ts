@@ -17,9 +17,9 @@ export type ReconcileResult = {
   served?: ServedStatus | undefined;
   /** The reason the Secrets could not be listed. */
   denied?: string;
-  trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; againMs?: number };
+  trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; requeueMs?: number };
   /** The delay before the next pass. */
-  againMs?: number | undefined;
+  requeueMs?: number | undefined;
 };
 
 type Verdicts = Record<ConditionType, ConditionVerdict>;
@@ -50,7 +50,7 @@ export function computeStatus(
     ...(nodes?.stopped === undefined ? {} : { stopped: nodes.stopped }),
   };
   if (trust !== undefined) {
-    const { againMs: _, ...trustFields } = trust;
+    const { requeueMs: _, ...trustFields } = trust;
     fields.trust = trustFields;
   }
   if (refused === undefined && nodes === undefined && source !== undefined) delete fields.nodes;

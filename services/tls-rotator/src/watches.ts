@@ -20,7 +20,7 @@ export type Watches = AsyncDisposable & {
   ingresses: Reflector<IngressTls>;
   namespaces: Reflector<NamespaceFacts>;
   /** Returns the Secrets with this name in all namespaces. The watch starts on the first call. */
-  secretsNamed(name: string): Reflector<TargetView>;
+  watchSecrets(name: string): Reflector<TargetView>;
   /** Stops watching names that are no longer in use. */
   keepOnly(names: ReadonlySet<string>): Promise<void>;
 };
@@ -28,21 +28,21 @@ export type Watches = AsyncDisposable & {
 export type WatchesOptions = {
   relistMs: number;
   silenceMs: number;
-  watcher: ReflectorTelemetry;
+  telemetry: ReflectorTelemetry;
   onIngress: (name: string) => void;
   onNamespace: (name: string) => void;
   onSecret: (name: string, namespace: string) => void;
 };
 
 export function startWatches(client: KubeClient, options: WatchesOptions): Watches {
-  const { relistMs, silenceMs, watcher } = options;
-  const common = { relistMs, silenceMs, watcher };
+  const { relistMs, silenceMs, telemetry } = options;
+  const common = { relistMs, silenceMs, telemetry };
   const secrets = new Map<string, Reflector<TargetView>>();
   const ingresses = startIngressWatch(client, common, options.onIngress);
   const namespaces = startReflector<NamespaceFacts>(client, {
     ...common,
     path: '/api/v1/namespaces',
-    keep: (object) => ({
+    transform: (object) => ({
       name: object.metadata.name,
       labels: object.metadata.labels,
       terminating:
@@ -54,14 +54,14 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
   return {
     ingresses,
     namespaces,
-    secretsNamed(name) {
+    watchSecrets(name) {
       const existing = secrets.get(name);
       if (existing !== undefined) return existing;
       const reflector = startReflector<TargetView>(client, {
         ...common,
         path: '/api/v1/secrets',
         fieldSelector: `metadata.name=${name}`,
-        keep: (object) => toTargetView(object as KubeSecret),
+        transform: (object) => toTargetView(object as KubeSecret),
         onChange: (key) => options.onSecret(name, key.split('/', 1)[0] as string),
       });
       secrets.set(name, reflector);
@@ -79,7 +79,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
   };
 }
 
-type CommonOptions = Pick<WatchesOptions, 'relistMs' | 'silenceMs' | 'watcher'>;
+type CommonOptions = Pick<WatchesOptions, 'relistMs' | 'silenceMs' | 'telemetry'>;
 
 /** Watches IngressTLS resources, but ignores our own status updates. */
 function startIngressWatch(
@@ -91,7 +91,7 @@ function startIngressWatch(
   const reflector: Reflector<IngressTls> = startReflector<IngressTls>(client, {
     ...common,
     path: INGRESS_TLS_PATH,
-    keep: (object) => object as IngressTls,
+    transform: (object) => object as IngressTls,
     onChange: (name) => {
       const object = reflector.get(name);
       const signature = object === undefined ? '' : computeSignature(object);

@@ -27,16 +27,16 @@ export type ControlPlane = AsyncDisposable & {
   issuer: OidcIssuer;
   kubeconfig: string;
   /** Creates a new CA and an ingress certificate signed by it. */
-  newMaterial(name: string, serial?: string): SourceSecretData;
+  createMaterial(name: string, serial?: string): SourceSecretData;
   first: SourceSecretData;
   env: Readonly<Record<string, string>>;
   spec: (oidc?: Json, overrides?: Json) => Json;
   isReady(node: TestNode): Promise<boolean>;
   /** Sends a request to one node's API server as the administrator. */
-  ask(node: TestNode, apiPath: string): Promise<unknown>;
+  fetchFromNode(node: TestNode, apiPath: string): Promise<unknown>;
   /** Whether an API server accepts a token signed with a key that it cannot have cached yet. */
-  takesFreshToken(node: TestNode): Promise<boolean>;
-  caOn(node: TestNode): Promise<string>;
+  acceptsFreshToken(node: TestNode): Promise<boolean>;
+  readNodeCa(node: TestNode): Promise<string>;
 };
 
 const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 200 };
@@ -177,17 +177,17 @@ async function finishSetup(
     kubeconfig,
     first,
     isReady,
-    newMaterial: (name, serial) => issueMaterial(createTestCa(dir, name, serial)),
+    createMaterial: (name, serial) => issueMaterial(createTestCa(dir, name, serial)),
     env: { ALLOWED_NODE_ADDRESSES: `${plane.network.gateway}/24`, WATCH_SILENCE_MS: '70000' },
     spec: (oidc = {}, overrides = {}) => buildSpec(oidc, overrides),
-    ask: async (node, apiPath) => (await sendToNode(node, apiPath, 'admin-token')).value,
-    takesFreshToken: async (node) =>
+    fetchFromNode: async (node, apiPath) => (await sendToNode(node, apiPath, 'admin-token')).value,
+    acceptsFreshToken: async (node) =>
       (
         await sendToNode(node, '/api/v1/namespaces/default', issuer.freshToken('someone')).catch(
           () => undefined,
         )
       )?.status === 403,
-    caOn: (node) => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8'),
+    readNodeCa: (node) => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8'),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }
@@ -199,17 +199,17 @@ async function setUp(
   plane: TestNodes,
   first: SourceSecretData,
 ): Promise<void> {
-  for (const name of ['ingress', 'dex', 'shop']) await cluster.namespace(name);
-  await cluster.secret('ingress', first, { type: 'kubernetes.io/tls' });
+  for (const name of ['ingress', 'dex', 'shop']) await cluster.createNamespace(name);
+  await cluster.createSecret('ingress', first, { type: 'kubernetes.io/tls' });
   for (const name of ['dex', 'shop']) {
-    await cluster.secret(
+    await cluster.createSecret(
       name,
       { 'tls.crt': first['tls.crt'], 'tls.key': first['tls.key'] },
       { type: 'kubernetes.io/tls' },
     );
   }
-  await cluster.secret('colonnade', { 'ssh-privatekey': plane.sshKey }, {}, 'tls-rotator-ssh');
-  await cluster.secret('colonnade', { known_hosts: plane.knownHosts }, {}, 'tls-rotator-known-hosts');
+  await cluster.createSecret('colonnade', { 'ssh-privatekey': plane.sshKey }, {}, 'tls-rotator-ssh');
+  await cluster.createSecret('colonnade', { known_hosts: plane.knownHosts }, {}, 'tls-rotator-known-hosts');
   for (const { name, address } of plane.nodes) {
     const labels = { 'node-role.kubernetes.io/control-plane': '' };
     await callOrThrow(call, 'POST', '/api/v1/nodes', {
@@ -264,7 +264,7 @@ export function startFakeIngress(
   let isStopped = false;
   const loop = (async () => {
     while (!isStopped) {
-      const current = await cluster.textsOf('dex').catch(() => undefined);
+      const current = await cluster.readSecretData('dex').catch(() => undefined);
       if (current?.['tls.crt'] !== undefined && current['tls.crt'] !== served) {
         served = current['tls.crt'];
         serve(current as SourceSecretData);
@@ -288,15 +288,18 @@ export async function rotateTo(plane: ControlPlane, next: SourceSecretData): Pro
 
 /** Waits until the Secrets hold this certificate, and the IngressTLS `common` is ready. */
 export async function waitUntilRotated({ cluster }: ControlPlane, next: SourceSecretData): Promise<void> {
-  const hasArrived = async () => (await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'];
+  const hasArrived = async () => (await cluster.readSecretData('dex'))?.['tls.crt'] === next['tls.crt'];
   await waitFor('the Secret', hasArrived, { ...WAIT_OPTIONS, limitMs: 240_000 });
-  await cluster.until('common', 'Ready', 'True Rotated');
+  await cluster.waitForCondition('common', 'Ready', 'True Rotated');
 }
 
 /** Waits until every API server accepts a token signed with a new key, which proves that it trusts the ingress. */
-export async function waitUntilFreshTokensAccepted({ plane, takesFreshToken }: ControlPlane): Promise<void> {
+export async function waitUntilFreshTokensAccepted({
+  plane,
+  acceptsFreshToken,
+}: ControlPlane): Promise<void> {
   for (const node of plane.nodes)
-    await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {
+    await waitFor(`${node.name} to take a token with a new key`, () => acceptsFreshToken(node), {
       ...WAIT_OPTIONS,
       everyMs: 500,
     });

@@ -26,7 +26,7 @@ async function buildContainer(kube: Kube, shell: KubectlShell) {
   const [{ command, env: variables, volumeMounts, livenessProbe, readinessProbe }] = spec.containers;
   const user = `${spec.securityContext.runAsUser}:${spec.securityContext.fsGroup}`;
   const readSecret = async (name: string, key: string) =>
-    (await createClusterAdmin(kube.call).textsOf('colonnade', name))?.[key] ?? '';
+    (await createClusterAdmin(kube.call).readSecretData('colonnade', name))?.[key] ?? '';
   const fields: Record<string, string> = {
     'metadata.name': 'tls-rotator-1',
     'metadata.namespace': 'colonnade',
@@ -94,12 +94,12 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
     const isUp = async () => (await fetch(`http://127.0.0.1:${port}${probe}`)).ok;
     await waitFor(probe, isUp, WAIT_OPTIONS).catch(async () => assert.fail(await readFile(logFile, 'utf8')));
   }
-  await cluster.namespace('dapp-ingress');
-  await cluster.secret('dapp-ingress', { 'tls.crt': leaf.cert, 'tls.key': leaf.key });
+  await cluster.createNamespace('dapp-ingress');
+  await cluster.createSecret('dapp-ingress', { 'tls.crt': leaf.cert, 'tls.key': leaf.key });
   const sourceSecretRef = { namespace: 'dapp-ingress', name: 'ingress-tls' };
   await cluster.apply('common', { sourceSecretRef, namespaces: ['default'], createIfMissing: true });
-  await cluster.until('common', 'Ready', 'True Rotated');
-  assert.equal((await cluster.textsOf('default'))?.['tls.crt'], leaf.cert);
+  await cluster.waitForCondition('common', 'Ready', 'True Rotated');
+  assert.equal((await cluster.readSecretData('default'))?.['tls.crt'], leaf.cert);
   const operator = `COLONNADE_NATS_URL=${nats.url} COLONNADE_NATS_NKEY_FILE=${dir}/operator.nk COLONNADE_NATS_CA_FILE=${ca.certFile}`;
   assert.match(
     await waitFor('its status', () => shell(`${operator} ${COLONNADE} tls status`), WAIT_OPTIONS),

@@ -90,7 +90,7 @@ async function compareFiles(batchSeed: number, count: number): Promise<void> {
     const expected = getOpenSshVerdict(dir.path, host, port);
     const knownHosts = parseKnownHosts(readFileSync(tempPath('known_hosts'), 'utf8'));
     const actual = checkHostKey(knownHosts, { host, port, key });
-    assert.equal(actual.ok ? 'ok' : actual.why, expected, `${host} ${port}\n${text}`);
+    assert.equal(actual.ok ? 'ok' : actual.reason, expected, `${host} ${port}\n${text}`);
     seen.add(expected);
   }
 }

@@ -38,7 +38,7 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
   }
 
   test('is refused by the name of that file, until the file is gone', async (t) => {
-    const [otherCaPath, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.newMaterial('second')];
+    const [otherCaPath, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.createMaterial('second')];
     await node.sh(
       `cp ${CA_PATH} ${otherCaPath}; sed s,${CA_PATH},${otherCaPath}, ${MANIFEST_PATH} >${BACKUP}`,
     );
@@ -51,7 +51,7 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
     assert.match(message, new RegExp(`^cp-1: look: ${refusal}.*The CA on the node was not changed`, 'u'));
     assert.match(await plane.tls('plan common'), new RegExp(`${refusal}.*exit 8`, 'su'));
     assert.equal(await readNodeFile(node, CA_PATH), plane.first['ca.crt']);
-    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    assert.equal((await plane.cluster.readSecretData('dex'))?.['tls.crt'], plane.first['tls.crt']);
     await waitUntilLoginsWork(plane);
 
     await reportDowntime(t, plane, async () => {

@@ -30,7 +30,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
   test('a stopped kubelet stops the rollout with a true message, whose remedy resumes it', async (t) => {
     // The kubelet gives the API server 30 seconds to exit.
     await plane.cluster.change('common', { apiServerOIDC: { restart: { stopTimeoutSeconds: 45 } } });
-    const [running, next] = [await node.sh('pgrep -x kube-apiserver'), plane.newMaterial('second')];
+    const [running, next] = [await node.sh('pgrep -x kube-apiserver'), plane.createMaterial('second')];
     await node.sh('systemctl stop kubelet');
     const message = await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
@@ -39,7 +39,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
     assert.match(message, /^cp-1: stop: .*The old CA was restored.*systemctl status kubelet/u);
     assert.equal(await readNodeFile(node, CA_PATH), plane.first['ca.crt']);
     assert.equal(await node.sh('pgrep -x kube-apiserver'), running);
-    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    assert.equal((await plane.cluster.readSecretData('dex'))?.['tls.crt'], plane.first['tls.crt']);
     await waitUntilLoginsWork(plane);
 
     await reportDowntime(t, plane, async () => {
@@ -51,7 +51,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
 
   test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
-    const [trusted, next] = [await readNodeFile(node, CA_PATH), plane.newMaterial('third')];
+    const [trusted, next] = [await readNodeFile(node, CA_PATH), plane.createMaterial('third')];
     await node.sh('mv /etc/kubernetes/pki/sa.pub /etc/kubernetes');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);

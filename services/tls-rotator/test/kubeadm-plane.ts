@@ -33,7 +33,7 @@ export type KubeadmPlane = InstalledRotator & {
   issuer: OidcIssuer;
   first: SourceSecretData;
   /** Creates a CA with this name and an ingress certificate signed by it. */
-  newMaterial(name: string): SourceSecretData;
+  createMaterial(name: string): SourceSecretData;
   setSource(next: SourceSecretData): Promise<unknown>;
 };
 
@@ -56,8 +56,8 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
   const { tls } = resources.use(await installRotator(kube, network.gateway, dir));
   const cluster = createClusterAdmin(kube.call);
   for (const namespace of [SOURCE_NAMESPACE, 'dex']) {
-    await cluster.namespace(namespace);
-    await cluster.secret(namespace, first, { type: 'kubernetes.io/tls' });
+    await cluster.createNamespace(namespace);
+    await cluster.createSecret(namespace, first, { type: 'kubernetes.io/tls' });
   }
   resources.use(startFakeIngress(cluster, issuer, first));
   const applyOptions: Json = reload
@@ -68,7 +68,7 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
     namespaces: ['dex'],
     apiServerOIDC: { enabled: true, ...applyOptions },
   });
-  await cluster.until('common', 'Ready', 'True Rotated');
+  await cluster.waitForCondition('common', 'Ready', 'True Rotated');
   await waitUntilLoginsWork({ kube, issuer });
   const owned = resources.move();
   return {
@@ -77,7 +77,7 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
     issuer,
     first,
     tls,
-    newMaterial: (name) => issueMaterial(createTestCa(dir, name)),
+    createMaterial: (name) => issueMaterial(createTestCa(dir, name)),
     setSource: (next) => cluster.setSecret(SOURCE_NAMESPACE, next),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
@@ -137,11 +137,11 @@ export async function waitUntilDelivered(
   next: SourceSecretData,
 ): Promise<void> {
   const hasArrived = async () => {
-    if ((await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt']) return true;
+    if ((await cluster.readSecretData('dex'))?.['tls.crt'] === next['tls.crt']) return true;
     throw new Error(JSON.stringify(await cluster.status('common')));
   };
   await waitFor('the Secret', hasArrived, WAIT_OPTIONS);
-  await cluster.until('common', 'Ready', 'True Rotated');
+  await cluster.waitForCondition('common', 'Ready', 'True Rotated');
   issuer.serve({ cert: next['tls.crt'], key: next['tls.key'] });
 }
 
@@ -154,7 +154,7 @@ export async function waitUntilRotated(plane: KubeadmPlane, next: SourceSecretDa
 /** Waits until the rollout has stopped, and returns the message. */
 export async function waitUntilStopped({ cluster }: KubeadmPlane): Promise<string> {
   await waitFor('the rollout to stop', async () => (await cluster.status('common')).stopped, WAIT_OPTIONS);
-  return await cluster.until('common', 'Degraded', 'True RolloutStopped');
+  return await cluster.waitForCondition('common', 'Degraded', 'True RolloutStopped');
 }
 
 /** Runs the `kubectl annotate` command that a message recommends. */

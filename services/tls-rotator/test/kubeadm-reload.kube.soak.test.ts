@@ -27,7 +27,7 @@ describe('a kubeadm node that reloads its authentication configuration', { skip,
       await node.sh('pgrep -x kube-apiserver'),
       await readNodeFile(node, MANIFEST_PATH),
     ];
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
       await waitUntilRotated(plane, next);

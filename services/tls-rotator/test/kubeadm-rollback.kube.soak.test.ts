@@ -49,12 +49,12 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
     );
     const log = /log in (\S+) on the node/u.exec(message)?.[1] ?? assert.fail(message);
     assert.match(await readNodeFile(node, log), /Error: cannot load/u);
-    assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
+    assert.equal((await plane.cluster.readSecretData('dex'))?.['tls.crt'], plane.first['tls.crt']);
     await waitUntilLoginsWork(plane);
   }
 
   test('is rolled back, and the message leads to the cause', async (t) => {
-    await plane.setSource(plane.newMaterial(FATAL_CA));
+    await plane.setSource(plane.createMaterial(FATAL_CA));
     await reportDowntime(t, plane, waitUntilRolledBack);
   });
 
@@ -64,7 +64,7 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
   });
 
   test('does not hold up the next source', async (t) => {
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     await plane.setSource(next);
     await reportDowntime(t, plane, () => waitUntilRotated(plane, next));
   });

@@ -39,7 +39,7 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
   }
 
   test('a rotation ends with logins under both CAs', async (t) => {
-    second = plane.newMaterial('second');
+    second = plane.createMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(second);
       await waitUntilRotated(plane, second);
@@ -56,7 +56,7 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
         async () => (await readNodeFile(node, CA_PATH)) === second['ca.crt'],
         WAIT_OPTIONS,
       );
-      await plane.cluster.until('common', 'Ready', 'True Rotated');
+      await plane.cluster.waitForCondition('common', 'Ready', 'True Rotated');
       await waitUntilLoginsWork(plane);
     });
     assert.equal(await logInUnderOldCa(), 'status 401');

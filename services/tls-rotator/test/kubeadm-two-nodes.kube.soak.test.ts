@@ -45,7 +45,7 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
   }
 
   test('a client that uses both can log in throughout a rotation', async (t) => {
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     const interrupted = await keepLoggingIn(t, async () => {
       await plane.setSource(next);
       await waitUntilDelivered(plane, next);
@@ -56,7 +56,7 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
 
   test('a CA that crashes the first API server never reaches the second', async (t) => {
     const interrupted = await keepLoggingIn(t, async () => {
-      await plane.setSource(plane.newMaterial(FATAL_CA));
+      await plane.setSource(plane.createMaterial(FATAL_CA));
       assert.match(
         await waitUntilStopped(plane),
         /^cp-1: start: .*The old CA was restored, and the API server is ready/u,

@@ -85,21 +85,21 @@ export class ModelNode {
   apply(action: NodeAction): void {
     if (action.do === 'annotate') {
       if (this.canAnnotate) this.#setManifest({ pod: `annotated at ${this.nowMs}` });
-      this.note({ ...action.journal, annotated: this.canAnnotate });
-    } else if ('journal' in action) this.note(action.journal);
+      this.writeJournal({ ...action.journal, annotated: this.canAnnotate });
+    } else if ('journal' in action) this.writeJournal(action.journal);
     if (action.do === 'write')
       this.ca = { hash: action.which === 'target' ? 'new' : 'old', atMs: this.nowMs };
     if (action.do === 'arm' || action.do === 'park') this.#armedUntilMs = this.nowMs + 200_000;
     if (action.do === 'park' || action.do === 'unpark') this.#setManifest({ isParked: action.do === 'park' });
     if (action.do === 'finish') [this.lastJournal, this.journal] = [this.journal?.value, undefined];
-    this.pass(action.do === 'wait' ? 2000 : 250);
+    this.advance(action.do === 'wait' ? 2000 : 250);
   }
 
-  note(value: NodeJournal): void {
+  writeJournal(value: NodeJournal): void {
     this.journal = { value, atMs: this.nowMs };
   }
 
-  pass(ms: number): void {
+  advance(ms: number): void {
     for (let remainingMs = ms; remainingMs > 0; remainingMs -= 250) {
       this.nowMs += 250;
       if (!this.isReady()) this.downMs += 250;

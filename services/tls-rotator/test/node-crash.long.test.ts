@@ -44,7 +44,7 @@ describe('a node whose rotator dies', {
       probe: { port: 6443, serverName: 'kubernetes.default.svc', ca: plane.ca, authorization: undefined },
     };
     session = createNodeSession(node);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
   });
   after(async () => {
     await session?.[Symbol.asyncDispose]();
@@ -73,7 +73,7 @@ describe('a node whose rotator dies', {
       access,
       pollMs: 200,
       stop: stop.signal,
-      mayBegin: () => true,
+      canBegin: () => true,
       isOutdated: () => false,
       oidc: { restart } as OidcSpec,
       plan: {
@@ -85,7 +85,7 @@ describe('a node whose rotator dies', {
         readyTimeoutMs: 90_000,
       },
       payload: { bundle, key: undefined },
-      gate: async () => ({ gate: undefined }),
+      checkGates: async () => ({ gate: undefined }),
       onPhase: async () => {},
       onStep: async () => {},
       // A dead rotator does not retry.
@@ -96,7 +96,7 @@ describe('a node whose rotator dies', {
     });
   };
   const readCa = () => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8');
-  const readProcessIds = async () => (await session.look(access)).processes.map(({ id }) => id).join();
+  const readProcessIds = async () => (await session.readFacts(access)).processes.map(({ id }) => id).join();
 
   for (const dies of [0, 1, 2, 3, 4, 5]) {
     test(`after ${dies} steps is finished by the next rotator, with one restart`, async () => {
@@ -105,7 +105,7 @@ describe('a node whose rotator dies', {
       assert.notEqual((await drive(bundle, { dies })).end, 'done');
       assert.deepEqual(await drive(bundle), { end: 'done' });
       assert.equal(await readCa(), bundle);
-      const { journal, processes, armed } = await session.look(access);
+      const { journal, processes, armed } = await session.readFacts(access);
       assert.deepEqual(
         { journal, armed, count: processes.length },
         { journal: undefined, armed: false, count: 1 },
@@ -119,21 +119,21 @@ describe('a node whose rotator dies', {
 
   const park = async (bundle: string, restoreMs: number) => {
     await drive(bundle, { dies: 3 });
-    const { journal } = await session.look(access);
+    const { journal } = await session.readFacts(access);
     await session.run(access, { verb: 'arm', args: [String(restoreMs)] });
     await session.run(access, {
       verb: 'park',
       args: [String(restoreMs)],
       input: `${JSON.stringify({ ...journal, parks: 1 })}\n`,
     });
-    assert.equal((await session.look(access)).manifest.where, 'parked');
+    assert.equal((await session.readFacts(access)).manifest.where, 'parked');
   };
-  const isManifestInPlace = async () => (await session.look(access)).manifest.where === 'in-place';
+  const isManifestInPlace = async () => (await session.readFacts(access)).manifest.where === 'in-place';
 
   test('restores its own manifest if no rotator returns', async () => {
     await park('left alone\n', RESTORE_MS);
     await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
     assert.deepEqual(await drive('left alone\n'), { end: 'done' });
     assert.equal(await readCa(), 'left alone\n');
   });
@@ -143,9 +143,9 @@ describe('a node whose rotator dies', {
     await node.kill();
     await node.start();
     await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
     assert.deepEqual(await drive('rebooted\n'), { end: 'done' });
-    assert.equal((await session.look(access)).armed, false);
+    assert.equal((await session.readFacts(access)).armed, false);
   });
 
   test('loses nothing when its connection drops in the middle of a command', async () => {
@@ -205,7 +205,7 @@ exec /etc/kubernetes/real-sync "$@"
         await waitFor('the cut command to end', hasEnded, WAIT_OPTIONS);
         assert.deepEqual(await drive(bundle), { end: 'done' });
         assert.equal(await readCa(), bundle);
-        assert.equal((await session.look(access)).processes.length, 1);
+        assert.equal((await session.readFacts(access)).processes.length, 1);
       });
     }
   });
@@ -223,7 +223,7 @@ exec /etc/kubernetes/real-sync "$@"
       assert.equal(result.end, 'waiting', JSON.stringify(result));
       assert.match(failures.at(-1) ?? '', reason);
       assert.equal(await readCa(), before);
-      assert.equal((await session.look(access)).journal, undefined);
+      assert.equal((await session.readFacts(access)).journal, undefined);
     }
   });
 

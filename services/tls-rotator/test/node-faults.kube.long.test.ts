@@ -145,26 +145,27 @@ describe('failures on nodes', {
     const before = await readPids(node1);
     await node2.exec('mv', MANIFEST, '/etc/kubernetes/aside');
     await waitFor('it to be down', async () => !(await plane.isReady(node2)), WAIT_OPTIONS);
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     await plane.cluster.setSecret('ingress', next);
     await waitForCondition('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
     assert.equal(await readPids(node1), before);
-    assert.equal(await plane.caOn(node1), plane.first['ca.crt']);
+    assert.equal(await plane.readNodeCa(node1), plane.first['ca.crt']);
     assert.equal(
-      (await plane.cluster.textsOf('shop'))?.['tls.crt'],
+      (await plane.cluster.readSecretData('shop'))?.['tls.crt'],
       plane.first['tls.crt'],
       'Secrets wait too',
     );
     await node2.exec('mv', '/etc/kubernetes/aside', MANIFEST);
     await waitUntilReady();
     assert.notEqual(await readPids(node1), before);
-    for (const node of [node1, node2]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
+    for (const node of [node1, node2])
+      assert.ok((await plane.readNodeCa(node)).includes(next['ca.crt'].trim()));
   });
 
   soakTest('stops the rollout at a read-only folder, and resumes on retry', async () => {
     const before = await Promise.all([readPids(node1), readPids(node2)]);
     await node1.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
-    await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('third'));
     await waitForCondition('Degraded', 'True RolloutStopped', /node-1: write: .*[Rr]ead-only/u);
     assert.deepEqual(await Promise.all([readPids(node1), readPids(node2)]), before);
     await node1.exec('umount', '--lazy', '/etc/kubernetes/pki');
@@ -176,7 +177,7 @@ describe('failures on nodes', {
   const setRestart = (restart: Json) => plane.cluster.change('common', { apiServerOIDC: { restart } });
   const waitUntilStopped = (message: RegExp) => waitForCondition('Degraded', 'True RolloutStopped', message);
   const isTrusting = async (node: TestNode, { 'ca.crt': ca }: SourceSecretData) =>
-    String(await plane.ask(node, '/loaded-ca')).includes(ca.trim());
+    String(await plane.fetchFromNode(node, '/loaded-ca')).includes(ca.trim());
   const useBackup = async (node: TestNode) => {
     const text = await readFile(node.file(MANIFEST), 'utf8');
     await copyFile(node.file(CA), node.file(`${CA}.other`));
@@ -186,8 +187,8 @@ describe('failures on nodes', {
   test('shows a paused node as waiting, and refuses one where a backup defines the same pod', async () => {
     await plane.cluster.change('common', { paused: true });
     await waitForCondition('Ready', 'False Paused', /^/u);
-    const [ca, served] = [await plane.caOn(node1), await plane.cluster.textsOf('shop')];
-    const next = plane.newMaterial('with a backup');
+    const [ca, served] = [await plane.readNodeCa(node1), await plane.cluster.readSecretData('shop')];
+    const next = plane.createMaterial('with a backup');
     await plane.cluster.setSecret('ingress', next);
     await waitForCondition('APIServersRotated', 'False RollingOut', /cannot start right now/u);
     const [row] = (await plane.cluster.status('common')).nodes ?? [];
@@ -197,7 +198,10 @@ describe('failures on nodes', {
       /node-1: look: \S+\/kube-apiserver\.yaml\.bak defines the same pod.* was not changed/u,
     );
     assert.equal(row?.phase, 'Waiting');
-    assert.deepEqual([await plane.caOn(node1), await plane.cluster.textsOf('shop')], [ca, served]);
+    assert.deepEqual(
+      [await plane.readNodeCa(node1), await plane.cluster.readSecretData('shop')],
+      [ca, served],
+    );
     await rename(node1.file(`${MANIFEST}.bak`), node1.file('/etc/kubernetes/manifests/.backup'));
     await retry('the backup is hidden');
     await waitUntilRotated(plane, next);
@@ -224,12 +228,12 @@ describe('failures on nodes', {
   });
 
   test('rolls back a crash loop without waiting for the timeout or the back-off, and touches no other node', async () => {
-    const next = plane.newMaterial('fourth');
+    const next = plane.createMaterial('fourth');
     const [before, manifest] = [await readPids(node2), await readFile(node1.file(MANIFEST), 'utf8')];
     const countStarts = async () =>
       (await readFile(node1.file('kubelet.log'), 'utf8')).split('started as').length;
     const earlier = await countStarts();
-    await node1.crashUnder(next['ca.crt']);
+    await node1.setFatalCa(next['ca.crt']);
     await setRestart({ readyTimeoutSeconds: 1800 });
     await plane.cluster.setSecret('ingress', next);
     await waitFor('three starts', async () => (await countStarts()) >= earlier + 3, {
@@ -257,23 +261,23 @@ describe('failures on nodes', {
     assert.equal(await readPids(node1), running);
 
     await node1.setKubeletSpeed();
-    await node1.crashUnder(undefined);
+    await node1.setFatalCa(undefined);
     await retry('fixed');
     await waitUntilRotated(plane, next);
   });
 
   soakTest('resumes after the kubelet was down', async () => {
-    const [before, ca] = [await readPids(node1), await plane.caOn(node1)];
+    const [before, ca] = [await readPids(node1), await plane.readNodeCa(node1)];
     const kubelet = (await node1.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
     await setRestart({ stopTimeoutSeconds: 1 });
     await waitUntilReady();
     await node1.exec('kill', '-STOP', kubelet);
-    const next = plane.newMaterial('without a kubelet');
+    const next = plane.createMaterial('without a kubelet');
     await plane.cluster.setSecret('ingress', next);
     await waitUntilStopped(
       /node-1: stop: .*did not exit\. The old CA was restored.*systemctl status kubelet/u,
     );
-    assert.deepEqual([await readPids(node1), await plane.caOn(node1)], [before, ca]);
+    assert.deepEqual([await readPids(node1), await plane.readNodeCa(node1)], [before, ca]);
     await node1.exec('kill', '-CONT', kubelet);
     await setRestart({ stopTimeoutSeconds: 60 });
     await waitUntilRotated(plane, next);
@@ -297,19 +301,19 @@ describe('failures on nodes', {
       const script = '[ ! -e /etc/kubernetes/broken ] || exit 1; exec "$@"';
       const wrapped = ['/bin/sh', '-c', script, 'kube-apiserver', ...command];
       pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
-      const ca = await plane.caOn(node1);
+      const ca = await plane.readNodeCa(node1);
       await replaceManifest(node1, JSON.stringify(pod));
-      const [otherPids, otherCa] = [await readPids(node2), await plane.caOn(node2)];
+      const [otherPids, otherCa] = [await readPids(node2), await plane.readNodeCa(node2)];
       await writeFile(node1.file('/etc/kubernetes/broken'), '');
       await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
-      await plane.cluster.setSecret('ingress', plane.newMaterial('fifth'));
+      await plane.cluster.setSecret('ingress', plane.createMaterial('fifth'));
       await waitForCondition(
         'Degraded',
         'True RolloutStopped',
         /node-1: start: no kube-apiserver is running, even with the old CA; before that: start: no kube-apiserver is running/u,
       );
-      assert.equal(await plane.caOn(node1), ca);
-      assert.deepEqual([await readPids(node2), await plane.caOn(node2)], [otherPids, otherCa]);
+      assert.equal(await plane.readNodeCa(node1), ca);
+      assert.deepEqual([await readPids(node2), await plane.readNodeCa(node2)], [otherPids, otherCa]);
       const status = await plane.cluster.status('common');
       assert.equal(status.nodes?.[0]?.phase, 'Failed');
       assert.equal(status.stopped?.node, 'node-1');
@@ -325,15 +329,15 @@ describe('failures on nodes', {
   soakTest('waits for a node that is down from the start, and rotates all once it is up', async () => {
     await rotator[Symbol.asyncDispose]();
     const before = await readPids(node1);
-    const ca = await plane.caOn(node1);
-    const served = await plane.cluster.textsOf('shop');
+    const ca = await plane.readNodeCa(node1);
+    const served = await plane.cluster.readSecretData('shop');
     await node2.kill();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('sixth'));
     rotator = await startRotator(plane.kubeconfig, plane.env);
     await waitForCondition('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
     assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
-    assert.deepEqual([await readPids(node1), await plane.caOn(node1)], [before, ca]);
-    assert.deepEqual(await plane.cluster.textsOf('shop'), served);
+    assert.deepEqual([await readPids(node1), await plane.readNodeCa(node1)], [before, ca]);
+    assert.deepEqual(await plane.cluster.readSecretData('shop'), served);
     await node2.start();
     await waitUntilReady();
     assert.notEqual(await readPids(node1), before);

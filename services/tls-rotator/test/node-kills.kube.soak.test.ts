@@ -50,7 +50,7 @@ describe('a rotator whose process is killed', {
       },
       WAIT_OPTIONS,
     );
-  const isServed = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
+  const isServed = async (crt: string) => (await plane.cluster.readSecretData('dex'))?.['tls.crt'] === crt;
   const readPids = () =>
     Promise.all([node1, node2].map((node) => node.exec('pgrep', '-x', 'kube-apiserver').catch(() => '')));
   /** Lists each node's working files, except the journal of its last finished work. */
@@ -70,26 +70,26 @@ describe('a rotator whose process is killed', {
 
   /** Tracks the largest number of API servers that were down at once. */
   const watchDowntime = () => {
-    const state = { most: 0, over: false };
+    const state = { maxDown: 0, isDone: false };
     const done = (async () => {
-      while (!state.over) {
+      while (!state.isDone) {
         const readiness = await Promise.all([node1, node2].map((node) => plane.isReady(node)));
-        state.most = Math.max(state.most, readiness.filter((isReady) => !isReady).length);
+        state.maxDown = Math.max(state.maxDown, readiness.filter((isReady) => !isReady).length);
         await sleep(200);
       }
     })();
     return {
       async end() {
-        state.over = true;
+        state.isDone = true;
         await done;
-        return state.most;
+        return state.maxDown;
       },
     };
   };
 
   test('after any step has its rotation finished by its successor, one API server at a time', async () => {
     const random = createRandom(SEED);
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     const before = await readPids();
     const downtime = watchDowntime();
     await plane.cluster.setSecret('ingress', next);
@@ -119,8 +119,8 @@ describe('a rotator whose process is killed', {
     for (const leftovers of await listWorkFiles())
       assert.doesNotMatch(leftovers, /journal|kube-apiserver\.yaml/u);
     for (const node of [node1, node2]) {
-      assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
-      assert.equal(await plane.ask(node, '/loaded-ca'), await plane.caOn(node));
+      assert.ok((await plane.readNodeCa(node)).startsWith(next['ca.crt'].trim()));
+      assert.equal(await plane.fetchFromNode(node, '/loaded-ca'), await plane.readNodeCa(node));
     }
     assert.deepEqual(
       (await plane.cluster.status('common')).nodes?.map(({ phase }) => phase),
@@ -129,7 +129,7 @@ describe('a rotator whose process is killed', {
   });
 
   test('has its node finished by its successor, even if apiServerOIDC was disabled in between', async () => {
-    const next = plane.newMaterial('third');
+    const next = plane.createMaterial('third');
     const before = await readPids();
     await plane.cluster.setSecret('ingress', next);
     await killAfter('node-1 write');
@@ -147,14 +147,14 @@ describe('a rotator whose process is killed', {
     await plane.cluster.change('common', { apiServerOIDC: { enabled: true } });
     await waitFor(
       'the other',
-      async () => (await plane.caOn(node2)).startsWith(next['ca.crt'].trim()),
+      async () => (await plane.readNodeCa(node2)).startsWith(next['ca.crt'].trim()),
       WAIT_OPTIONS,
     );
     await waitUntilReady();
   });
 
   test('has its deleted IngressTLS kept until the unreachable node is back and finished', async () => {
-    await plane.cluster.setSecret('ingress', plane.newMaterial('fourth'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('fourth'));
     await killAfter('node-1 write');
     await node1.kill();
     await start();
@@ -169,9 +169,9 @@ describe('a rotator whose process is killed', {
       async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion is waiting')),
       WAIT_OPTIONS,
     );
-    assert.ok(await plane.cluster.ingressThere('common'));
+    assert.ok(await plane.cluster.hasIngress('common'));
     await node1.start();
-    await waitFor('its end', async () => !(await plane.cluster.ingressThere('common')), WAIT_OPTIONS);
+    await waitFor('its end', async () => !(await plane.cluster.hasIngress('common')), WAIT_OPTIONS);
     assert.doesNotMatch((await listWorkFiles())[0] ?? '', /journal/u);
   });
 });

@@ -43,16 +43,16 @@ describe("a control plane whose only API server is the rotator's own", {
       WAIT_OPTIONS,
     );
   const pid = () => node.exec('pgrep', '-x', 'kube-apiserver');
-  const isServed = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
+  const isServed = async (crt: string) => (await plane.cluster.readSecretData('dex'))?.['tls.crt'] === crt;
 
   test('is not restarted unless downtime is allowed', async () => {
     await plane.cluster.apply('common', plane.spec());
     await waitForReady('True Rotated');
     const before = await pid();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('second'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('second'));
     await waitForReady('False RollingOut', /it is the only node: its restart needs restart\.allowDowntime/u);
     assert.equal(await pid(), before);
-    assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+    assert.equal(await plane.readNodeCa(node), plane.first['ca.crt']);
   });
 
   test('is Degraded when it needs an operator, with an Event and the command that fixes it', async () => {
@@ -63,8 +63,8 @@ describe("a control plane whose only API server is the rotator's own", {
       dir: node.dir,
     });
     const waitForDegraded = async (reason: string, pattern: RegExp) => {
-      const message = await cluster.until('common', 'Degraded', `True ${reason}`, pattern);
-      await cluster.untilEvent(new RegExp(`Warning ${reason} .*${pattern.source}`, 'u'));
+      const message = await cluster.waitForCondition('common', 'Degraded', `True ${reason}`, pattern);
+      await cluster.waitForEvent(new RegExp(`Warning ${reason} .*${pattern.source}`, 'u'));
       return message.slice(message.lastIndexOf(': kubectl ') + 2);
     };
     const waitForDowntimeRefusal = () => waitForDegraded('DowntimeNotAllowed', /only node/u);
@@ -93,11 +93,11 @@ describe("a control plane whose only API server is the rotator's own", {
 
     await node.exec('mv', '/etc/cron.d', '/etc/cron.away');
     const retry = await waitForDegraded('RolloutStopped', /neither systemd nor cron/u);
-    assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+    assert.equal(await plane.readNodeCa(node), plane.first['ca.crt']);
     await node.exec('mv', '/etc/cron.away', '/etc/cron.d');
     await shell(retry);
     await waitForDowntimeRefusal();
-    assert.equal((await cluster.untilEvent(/APIServerNameWrong/u)).length, 1, 'one Event for one cause');
+    assert.equal((await cluster.waitForEvent(/APIServerNameWrong/u)).length, 1, 'one Event for one cause');
   });
 
   test('is rotated even though all connections to it drop, and the remaining steps follow once it is back', async () => {
@@ -106,7 +106,7 @@ describe("a control plane whose only API server is the rotator's own", {
     await rotator[Symbol.asyncDispose]();
     rotator = await startRotator(plane.kubeconfig, plane.env);
     const before = await pid();
-    const [next, logOffset] = [plane.newMaterial('third'), rotator.log().length];
+    const [next, logOffset] = [plane.createMaterial('third'), rotator.log().length];
     await plane.cluster.setSecret('ingress', next);
     await plane.cluster.change('common', { apiServerOIDC: { restart: { allowDowntime: true } } });
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);
@@ -123,7 +123,7 @@ describe("a control plane whose only API server is the rotator's own", {
         outageLogs.includes(`${expected}: unavailable`),
         `${expected} not in ${outageLogs.join(', ')}`,
       );
-    await waitFor('a token with a new key', () => plane.takesFreshToken(node), WAIT_OPTIONS);
+    await waitFor('a token with a new key', () => plane.acceptsFreshToken(node), WAIT_OPTIONS);
   });
 
   test('is reached through OpenSSH when only its host certificate authority is pinned', async () => {
@@ -137,35 +137,39 @@ describe("a control plane whose only API server is the rotator's own", {
     const pin = `@cert-authority * ${await readFile(`${authority}.pub`, 'utf8')}`;
     await plane.cluster.setSecret('colonnade', { known_hosts: pin }, 'tls-rotator-known-hosts');
     const before = await pid();
-    const next = plane.newMaterial('by certificate');
+    const next = plane.createMaterial('by certificate');
     await plane.cluster.setSecret('ingress', next);
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);
     await waitForReady('True Rotated');
     assert.notEqual(await pid(), before);
-    assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
+    assert.ok((await plane.readNodeCa(node)).startsWith(next['ca.crt'].trim()));
   });
 
   test("keeps the served certificate's CA, even if a new source is reverted halfway", async () => {
     await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
-    const settled = plane.newMaterial('fourth');
+    const settled = plane.createMaterial('fourth');
     await plane.cluster.setSecret('ingress', settled);
     const hasOnlySettledCa = (ca: string) =>
       ca.split('BEGIN').length === 2 && ca.trim() === settled['ca.crt'].trim();
     await waitFor(
       'the others to be dropped',
-      async () => hasOnlySettledCa(await plane.caOn(node)),
+      async () => hasOnlySettledCa(await plane.readNodeCa(node)),
       WAIT_OPTIONS,
     );
     await waitForReady('True Rotated');
     await plane.cluster.merge(plane.cluster.secretPath('shop'), { immutable: true });
-    const next = plane.newMaterial('fifth');
+    const next = plane.createMaterial('fifth');
     await plane.cluster.setSecret('ingress', next);
     await waitForReady('False TargetsFailed', /immutable/u);
     assert.ok(await isServed(next['tls.crt']), 'one of the two has been written');
-    assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
+    assert.ok((await plane.readNodeCa(node)).includes(next['ca.crt'].trim()));
     const logOffset = rotator.log().length;
     await plane.cluster.setSecret('ingress', settled);
-    await waitFor('the other CA to go', async () => hasOnlySettledCa(await plane.caOn(node)), WAIT_OPTIONS);
+    await waitFor(
+      'the other CA to go',
+      async () => hasOnlySettledCa(await plane.readNodeCa(node)),
+      WAIT_OPTIONS,
+    );
     await waitForReady('True Rotated');
     const log = rotator.log().slice(logOffset);
     const written = log.findIndex((entry) => entry.msg === 'target written');

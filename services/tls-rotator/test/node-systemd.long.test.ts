@@ -39,7 +39,7 @@ describe('a node with systemd', {
       probe: { port: 6443, serverName: 'kubernetes.default.svc', ca: plane.ca, authorization: undefined },
     };
     session = createNodeSession(node);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
   });
   after(async () => {
     await session?.[Symbol.asyncDispose]();
@@ -55,10 +55,10 @@ describe('a node with systemd', {
     });
     await session.run(access, { verb: 'arm', args });
     await session.run(access, { verb: 'park', args, input: `${JSON.stringify(JOURNAL)}\n` });
-    const { manifest, armed } = await session.look(access);
+    const { manifest, armed } = await session.readFacts(access);
     assert.deepEqual({ where: manifest.where, armed }, { where: 'parked', armed: true });
   };
-  const isManifestInPlace = async () => (await session.look(access)).manifest.where === 'in-place';
+  const isManifestInPlace = async () => (await session.readFacts(access)).manifest.where === 'in-place';
 
   test('runs the restorer in its own unit, which outlives sshd and its children', async () => {
     await park(RESTORE_MS);
@@ -69,7 +69,7 @@ describe('a node with systemd', {
     assert.match(cgroup, /\/system\.slice\/run-\w+\.service/u);
     await node.exec('systemctl', 'kill', '--kill-whom=all', '--signal=KILL', 'sshd.service');
     await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
     await session.run(access, { verb: 'finish' });
   });
 
@@ -78,7 +78,7 @@ describe('a node with systemd', {
     await node.kill();
     await node.start();
     await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
-    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
     const log = await node.exec(
       'systemctl',
       'show',
@@ -91,7 +91,7 @@ describe('a node with systemd', {
 
   test('has no restorer left once the work is finished', async () => {
     await session.run(access, { verb: 'finish' });
-    assert.equal((await session.look(access)).armed, false);
+    assert.equal((await session.readFacts(access)).armed, false);
     assert.doesNotMatch(await node.exec('ls', '-R', '/etc/systemd/system'), /colonnade/u);
   });
 });

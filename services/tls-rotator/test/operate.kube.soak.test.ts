@@ -50,7 +50,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       () => callOrThrow(kube.call, 'GET', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses'),
       WAIT_OPTIONS,
     );
-    for (const name of ['ingress', 'shop', 'blog']) await cluster.namespace(name);
+    for (const name of ['ingress', 'shop', 'blog']) await cluster.createNamespace(name);
     rotator = resources.use(
       await startRotator(await writeRestrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
     );
@@ -59,16 +59,16 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   after(() => resources.disposeAsync());
 
   const waitForDegraded = (reason: string, pattern?: RegExp) =>
-    cluster.until('common', 'Degraded', `True ${reason}`, pattern);
+    cluster.waitForCondition('common', 'Degraded', `True ${reason}`, pattern);
   const runRemedy = (message: string) =>
     shell(message.slice(message.lastIndexOf(': kubectl ') + 2), kube.dir);
-  const waitUntilReady = () => cluster.until('common', 'Ready', 'True Rotated');
+  const waitUntilReady = () => cluster.waitForCondition('common', 'Ready', 'True Rotated');
   const label = (namespace: string, labels: Json) =>
     cluster.merge(`/api/v1/namespaces/${namespace}`, { metadata: { labels } });
   const waitForCertificate = (leaf: string) =>
     waitFor(
       'the certificate',
-      async () => (await cluster.textsOf('shop'))?.['tls.crt']?.startsWith(leaf),
+      async () => (await cluster.readSecretData('shop'))?.['tls.crt']?.startsWith(leaf),
       WAIT_OPTIONS,
     );
   const waitForTargets = (...expected: string[]) =>
@@ -109,7 +109,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     for (const [name, { texts, type, leaf }] of Object.entries(createSourceKinds(kube.dir)))
       await t.test(name, async () => {
         await cluster.remove(cluster.secretPath('ingress'));
-        await cluster.secret('ingress', texts, { type });
+        await cluster.createSecret('ingress', texts, { type });
         if (name === 'self-signed')
           await runRemedy(await waitForDegraded('SourceUnconfirmed', /is self-signed/u));
         await waitForCertificate(leaf);
@@ -118,7 +118,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
           'tls.crt': cert = '',
           'tls.key': key = '',
           ...others
-        } = (await cluster.textsOf('shop')) ?? {};
+        } = (await cluster.readSecretData('shop')) ?? {};
         assert.deepEqual(others, {});
         assert.equal(cert.split(/^-----BEGIN /mu).length, texts['tls.crt']?.split('-----BEGIN ').length);
         createSecureContext({ cert, key });
@@ -135,12 +135,12 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     cluster.setSecret('ingress', { 'tls.crt': cert, 'tls.key': key });
 
   test('a certificate that drops a host is written only once it is confirmed', async () => {
-    const before = await cluster.textsOf('shop');
+    const before = await cluster.readSecretData('shop');
     const other = createTestCa(kube.dir, 'other').issue('wiki', { names: ['DNS:wiki.test'] });
     await replaceSource(other);
     const message = await waitForDegraded('SourceUnconfirmed', /does not name 127\.0\.0\.1, localhost,/u);
-    await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
-    assert.deepEqual(await cluster.textsOf('shop'), before);
+    await cluster.waitForCondition('common', 'Ready', 'False SourceUnconfirmed');
+    assert.deepEqual(await cluster.readSecretData('shop'), before);
     await runRemedy(message);
     await waitForCertificate(other.cert);
     await waitUntilReady();
@@ -173,14 +173,14 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
 
   test('a namespace that becomes a target later keeps its other hosts until the source is confirmed', async () => {
     const blogCert = createTestCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
-    await cluster.secret('blog', { 'tls.crt': blogCert.cert, 'tls.key': blogCert.key });
+    await cluster.createSecret('blog', { 'tls.crt': blogCert.cert, 'tls.key': blogCert.key });
     await cluster.change('common', { namespaces: ['blog', 'shop'] });
     const message = await waitForDegraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
-    await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
-    assert.equal((await cluster.textsOf('blog'))?.['tls.crt'], blogCert.cert);
+    await cluster.waitForCondition('common', 'Ready', 'False SourceUnconfirmed');
+    assert.equal((await cluster.readSecretData('blog'))?.['tls.crt'], blogCert.cert);
     await runRemedy(message);
     await waitUntilReady();
-    assert.deepEqual(await cluster.textsOf('blog'), await cluster.textsOf('shop'));
+    assert.deepEqual(await cluster.readSecretData('blog'), await cluster.readSecretData('shop'));
     await cluster.remove(cluster.secretPath('blog'));
   });
 
@@ -215,22 +215,22 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       "kubectl -n shop create ingress web --rule='shop.test/*=web:80,tls=ingress-tls' --rule='own.test/*=web:80,tls=own'",
     );
     await cluster.change('common', { verify: { port, graceSeconds: 1 } });
-    await cluster.until('common', 'Served', 'Unknown HostsUnreachable', /no address/u);
+    await cluster.waitForCondition('common', 'Served', 'Unknown HostsUnreachable', /no address/u);
     const status = { loadBalancer: { ingress: [{ ip: '127.0.0.1' }] } };
     await cluster.merge('/apis/networking.k8s.io/v1/namespaces/shop/ingresses/web/status', { status });
     const message = await waitForDegraded(
       'OtherCertificate',
       new RegExp(`^shop.test at 127.0.0.1 .*${getFingerprint(old.cert)}`, 'u'),
     );
-    const { 'tls.crt': mismatchedCert = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
+    const { 'tls.crt': mismatchedCert = '', 'tls.key': key } = (await cluster.readSecretData('shop')) ?? {};
     context = createSecureContext({ cert: mismatchedCert, key });
     await runRemedy(message);
-    await cluster.until('common', 'Served', 'False HostNotNamed', /^shop.test at 127.0.0.1 /u);
+    await cluster.waitForCondition('common', 'Served', 'False HostNotNamed', /^shop.test at 127.0.0.1 /u);
     const wildcardCert = old.issue('ingress', { names: ['DNS:*.test'] });
     const { cert } = wildcardCert;
     context = createSecureContext(wildcardCert);
     await replaceSource(wildcardCert);
-    await cluster.until('common', 'Served', 'True Served');
+    await cluster.waitForCondition('common', 'Served', 'True Served');
     const host = {
       namespace: 'shop',
       host: 'shop.test',
@@ -239,7 +239,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     };
     assert.deepEqual((await cluster.status('common')).served?.hosts, [host]);
     await cluster.change('common', { verify: { enabled: false } });
-    await cluster.until('common', 'Served', 'Unknown NotChecked');
+    await cluster.waitForCondition('common', 'Served', 'Unknown NotChecked');
   });
 
   test('a GitOps tool and the rotator each identify the other in a conflict', async () => {
@@ -279,7 +279,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       metadata,
       spec: { policyName: 'owner', validationActions: ['Deny'] },
     });
-    for (const name of ['team-a', 'team-b']) await cluster.namespace(name);
+    for (const name of ['team-a', 'team-b']) await cluster.createNamespace(name);
     const [quotas, hard] = ['/api/v1/namespaces/team-a/resourcequotas', { 'count/secrets': '0' }];
     await callOrThrow(kube.call, 'POST', quotas, { metadata, spec: { hard } });
     await cluster.merge(`${quotas}/owner/status`, { status: { hard, used: hard } });
@@ -289,13 +289,13 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await waitFor('the refusal', async () => (await dryRun()).status >= 400, WAIT_OPTIONS);
       await label(name, { tls: 'shared' });
     }
-    await cluster.until(
+    await cluster.waitForCondition(
       'common',
       'SecretsSynced',
       'False TargetsFailed',
       /^team-a: .*exceeded quota: owner/u,
     );
-    const events = await cluster.untilEvent(
+    const events = await cluster.waitForEvent(
       /^colonnade-tls-rotator Warning .*team-b: .*needs an owner: \*{7};/u,
     );
     assert.equal(events.length, 1);
@@ -307,7 +307,12 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
 
   test('a conflict names the older IngressTLS, and kubectl shows its count', async () => {
     await cluster.apply('younger', { ...SPEC, namespaces: ['shop', 'blog'] });
-    await cluster.until('younger', 'Ready', 'False Conflict', /^shop: the older IngressTLS common /u);
+    await cluster.waitForCondition(
+      'younger',
+      'Ready',
+      'False Conflict',
+      /^shop: the older IngressTLS common /u,
+    );
     assert.match(
       await shell('kubectl get ingresstls younger -o wide'),
       /FAILED +CONTESTED +CONFLICT .*\n.* 0 +0 +1 /u,
@@ -320,7 +325,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     const [uninstall = 'false', release = 'false'] = findCodeBlocks('## Uninstall');
     await shell(uninstall.split('\n')[0] ?? 'false');
     await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
-    await cluster.until('left', 'Ready', 'True Rotated');
+    await cluster.waitForCondition('left', 'Ready', 'True Rotated');
     await rotator[Symbol.asyncDispose]();
     // No pillar-api runs here, so only the cluster's steps apply.
     await shell(release + uninstall.replaceAll(/^colonnade .*$/gmu, ''));

@@ -18,7 +18,7 @@ describe('a rotation with the timings of a real cluster', {
       LEASE_MS: '15000',
     });
     const { nodes } = plane.plane;
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     await plane.cluster.apply('common', plane.spec({ restart: {} }));
     await plane.cluster.setSecret('ingress', next);
     let maxDown = 0;
@@ -31,7 +31,7 @@ describe('a rotation with the timings of a real cluster', {
         for (const { name } of nodes.filter((_, index) => !readiness[index])) restartedNodes.add(name);
         const status = await plane.cluster.status('common').catch(() => undefined);
         const ready = status?.conditions.find(({ type }) => type === 'Ready');
-        const served = await plane.cluster.textsOf('dex').catch(() => undefined);
+        const served = await plane.cluster.readSecretData('dex').catch(() => undefined);
         return ready?.status === 'True' && served?.['tls.crt'] === next['tls.crt'];
       },
       { limitMs: 1_200_000, everyMs: 500 },
@@ -39,7 +39,7 @@ describe('a rotation with the timings of a real cluster', {
     assert.equal(maxDown, 1);
     assert.deepEqual(restartedNodes, new Set(nodes.map(({ name }) => name)));
     for (const node of nodes) {
-      await waitFor(`${node.name} to take a token with a new key`, () => plane.takesFreshToken(node), {
+      await waitFor(`${node.name} to take a token with a new key`, () => plane.acceptsFreshToken(node), {
         limitMs: 60_000,
         everyMs: 500,
       });

@@ -41,24 +41,24 @@ describe('API servers that reload their authentication configuration', {
     reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: plane.issuer.url, ...overrides },
   });
   const waitForCondition = (type: string, expected: string, message?: RegExp) =>
-    plane.cluster.until('common', type, expected, message);
+    plane.cluster.waitForCondition('common', type, expected, message);
   const nodes = () => [node1, node2];
   const readNodeConfig = (node: TestNode) => readFile(node.file(CONFIG_PATH), 'utf8');
   const readPids = () => Promise.all(nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver')));
   /** Asks a node's API server directly which configuration it has loaded. */
   const fetchLoadedHash = async (node: TestNode) => {
-    const text = String(await plane.ask(node, '/metrics'));
+    const text = String(await plane.fetchFromNode(node, '/metrics'));
     return /authentication_config_controller_last_config_info\{.*hash="sha256:([0-9a-f]{64})"\} 1/u.exec(
       text,
     )?.[1];
   };
   /** An API server loads a file only once it can reach the issuer with it, so it rejects every new file meanwhile. */
   const breakIssuer = () => {
-    const untrusted = plane.newMaterial('stranger');
+    const untrusted = plane.createMaterial('stranger');
     plane.issuer.serve({ cert: untrusted['tls.crt'], key: untrusted['tls.key'] });
   };
   const repairIssuer = async () => {
-    const served = await plane.cluster.textsOf('dex');
+    const served = await plane.cluster.readSecretData('dex');
     plane.issuer.serve({ cert: served?.['tls.crt'] ?? '', key: served?.['tls.key'] ?? '' });
   };
 
@@ -67,7 +67,7 @@ describe('API servers that reload their authentication configuration', {
     const before = await readPids();
     await plane.cluster.apply('common', plane.spec(buildReloadSpec()));
     await waitForCondition('Ready', 'True Rotated');
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     await rotateTo(plane, next);
     for (const node of nodes()) {
       const text = await readNodeConfig(node);
@@ -87,8 +87,8 @@ describe('API servers that reload their authentication configuration', {
 
   test('never get a CA that they cannot parse', async () => {
     const before = await Promise.all(nodes().map(readNodeConfig));
-    const validSource = await plane.cluster.textsOf('ingress');
-    await plane.cluster.setSecret('ingress', plane.newMaterial('negative', '-5'));
+    const validSource = await plane.cluster.readSecretData('ingress');
+    await plane.cluster.setSecret('ingress', plane.createMaterial('negative', '-5'));
     await waitForCondition('Degraded', 'True SourceInvalid', /the CA bundle has a negative serial number/u);
     assert.deepEqual(await Promise.all(nodes().map(readNodeConfig)), before);
     await plane.cluster.setSecret('ingress', { ...validSource });
@@ -103,22 +103,22 @@ describe('API servers that reload their authentication configuration', {
     ]);
     await plane.cluster.change('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 5 }) });
     await waitForCondition('Ready', 'True Rotated');
-    const served = await plane.cluster.textsOf('dex');
+    const served = await plane.cluster.readSecretData('dex');
     breakIssuer();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('rejected'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('rejected'));
     await waitForCondition('Degraded', 'True RolloutStopped', /^node-1: reload: .*it rejected this one/u);
     assert.equal(await readNodeConfig(node1), before);
     assert.equal(await fetchLoadedHash(node1), createHash('sha256').update(before).digest('hex'));
     assert.equal(await readNodeConfig(node2), otherConfig);
     assert.deepEqual(await readPids(), running);
-    assert.deepEqual(await plane.cluster.textsOf('dex'), served);
+    assert.deepEqual(await plane.cluster.readSecretData('dex'), served);
     const { nodes: rows } = await plane.cluster.status('common');
     assert.deepEqual(
       rows?.map(({ phase }) => phase),
       ['RolledBack', 'Pending'],
     );
     // Change the source first. Changing only the spec would retry the rejected source with the longer timeout.
-    await plane.cluster.setSecret('ingress', plane.newMaterial('after that'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('after that'));
     await plane.cluster.change('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 180 }) });
     await repairIssuer();
     await waitForCondition('Ready', 'True Rotated');
@@ -128,14 +128,14 @@ describe('API servers that reload their authentication configuration', {
   test('move on from a file they do not load to the next source, without a timeout or rollback', async () => {
     const running = await readPids();
     breakIssuer();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('rejected again'));
+    await plane.cluster.setSecret('ingress', plane.createMaterial('rejected again'));
     await waitFor(
       'the first to wait',
       async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Reloading',
       WAIT_OPTIONS,
     );
     const refused = await readNodeConfig(node1);
-    const next = plane.newMaterial('meanwhile');
+    const next = plane.createMaterial('meanwhile');
     await plane.cluster.setSecret('ingress', next);
     await waitFor('the next one', async () => (await readNodeConfig(node1)) !== refused, WAIT_OPTIONS);
     await repairIssuer();
@@ -152,7 +152,7 @@ describe('API servers that reload their authentication configuration', {
     const binding = await plane.call('GET', METRICS_ROLE);
     await plane.call('DELETE', METRICS_ROLE);
     const [before, running] = await Promise.all([Promise.all(nodes().map(readNodeConfig)), readPids()]);
-    const next = plane.newMaterial('third');
+    const next = plane.createMaterial('third');
     await plane.cluster.setSecret('ingress', next);
     await waitForCondition(
       'Degraded',

@@ -57,7 +57,7 @@ describe('a rotator on a real API server that logs its requests', {
     kube = await startKube({ auditPolicy: POLICY });
     await applyManifests(kube.call);
     cluster = createClusterAdmin(kube.call);
-    await cluster.namespace('ingress');
+    await cluster.createNamespace('ingress');
   });
   after(async () => {
     await kube?.[Symbol.asyncDispose]();
@@ -84,8 +84,8 @@ describe('a rotator on a real API server that logs its requests', {
     const ca = createTestCa(dir.path, 'ca');
     const leaf = ca.issue('ingress');
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
-    await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });
-    for (let i = 0; i < NAMESPACES; i += 1) await cluster.namespace(`n${i}`);
+    await cluster.createSecret('ingress', { ...texts, 'ca.crt': ca.cert });
+    for (let i = 0; i < NAMESPACES; i += 1) await cluster.createNamespace(`n${i}`);
     await using rotator = await startRotator(await writeRestrictedKubeconfig(kube, dir.path), {
       RESYNC_MS: '100',
     });
@@ -136,8 +136,8 @@ describe('a rotator on a real API server that logs its requests', {
       client = createKubeClient(
         await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' }),
       );
-      await cluster.namespace('busy');
-      await cluster.secret('busy', { 'tls.crt': 'old', 'tls.key': 'old' });
+      await cluster.createNamespace('busy');
+      await cluster.createSecret('busy', { 'tls.crt': 'old', 'tls.key': 'old' });
     });
     after(() => client?.[Symbol.dispose]());
 
@@ -166,7 +166,7 @@ describe('a rotator on a real API server that logs its requests', {
         namespace: 'busy',
         secretName: 'ingress-tls',
         data,
-        seen: existing,
+        existing,
         createIfMissing: false,
         owner: 'me',
       };
@@ -177,7 +177,11 @@ describe('a rotator on a real API server that logs its requests', {
       const { busy: racingClient, found } = createRacingClient(2);
       assert.equal((await write(racingClient)).outcome, 'updated');
       assert.deepEqual(found, { races: 2, conflicts: 2 });
-      assert.deepEqual(await cluster.textsOf('busy'), { 'tls.crt': 'ours', 'tls.key': 'k', theirs: '2' });
+      assert.deepEqual(await cluster.readSecretData('busy'), {
+        'tls.crt': 'ours',
+        'tls.key': 'k',
+        theirs: '2',
+      });
     });
 
     test('gives up and reports it if the other writer always wins', async () => {
@@ -187,7 +191,7 @@ describe('a rotator on a real API server that logs its requests', {
       assert.equal(result.outcome, 'failed');
       assert.match(result.outcome === 'failed' ? result.reason : '', /409/u);
       assert.equal(found.conflicts, 4);
-      assert.equal((await cluster.textsOf('busy'))?.['tls.crt'], 'old');
+      assert.equal((await cluster.readSecretData('busy'))?.['tls.crt'], 'old');
     });
   });
 });

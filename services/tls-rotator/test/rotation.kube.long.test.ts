@@ -30,12 +30,12 @@ describe('a control plane of three API servers', {
   let operator: Record<string, string>;
   before(async () => {
     plane = resources.use(await startControlPlane());
-    const { nats, nkeySeedOf } = resources.use(await startRealBus());
-    const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: nkeySeedOf('tls-rotator') };
+    const { nats, getNkeySeed } = resources.use(await startRealBus());
+    const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: getNkeySeed('tls-rotator') };
     resources.use(await startRotator(plane.kubeconfig, { ...plane.env, ...bus }));
     const dir = path.dirname(plane.kubeconfig);
     const nkeyFile = path.join(dir, 'operator.nk');
-    await writeFile(nkeyFile, nkeySeedOf('operator'), { mode: 0o600 });
+    await writeFile(nkeyFile, getNkeySeed('operator'), { mode: 0o600 });
     operator = { COLONNADE_NATS_URL: nats.url, COLONNADE_NATS_NKEY_FILE: nkeyFile, XDG_CONFIG_HOME: dir };
   });
   after(() => resources.disposeAsync());
@@ -50,7 +50,8 @@ describe('a control plane of three API servers', {
   const serve = (material: Partial<SourceSecretData> = {}) =>
     plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
   const nodes = () => plane.plane.nodes;
-  const waitForCondition = (type: string, expected: string) => plane.cluster.until('common', type, expected);
+  const waitForCondition = (type: string, expected: string) =>
+    plane.cluster.waitForCondition('common', type, expected);
   const readPids = async () =>
     Promise.all(
       nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver').then((text) => text.trim())),
@@ -66,11 +67,11 @@ describe('a control plane of three API servers', {
     await plane.cluster.change('common', { apiServerOIDC: { restart: { minimumWaitSeconds: 1 } } });
     await waitForCondition('Ready', 'True Rotated');
     assert.deepEqual(await readPids(), before);
-    for (const node of nodes()) assert.equal(await plane.caOn(node), plane.first['ca.crt']);
+    for (const node of nodes()) assert.equal(await plane.readNodeCa(node), plane.first['ca.crt']);
   });
 
   test('gets a new CA one node at a time with two always available, before any Secret changes', async () => {
-    const next = plane.newMaterial('second');
+    const next = plane.createMaterial('second');
     const before = await readPids();
     let down: Set<string> = new Set();
     let maxDown = 0;
@@ -84,8 +85,8 @@ describe('a control plane of three API servers', {
         down = new Set(readiness.filter(({ ready }) => !ready).map(({ node }) => node.name));
         maxDown = Math.max(maxDown, down.size);
         const [served, cas] = await Promise.all([
-          plane.cluster.textsOf('dex').catch(() => undefined),
-          Promise.all(nodes().map((node) => plane.caOn(node))),
+          plane.cluster.readSecretData('dex').catch(() => undefined),
+          Promise.all(nodes().map((node) => plane.readNodeCa(node))),
         ]);
         const trusting = cas.every((ca) => ca.includes(next['ca.crt'].trim()));
         if (served?.['tls.crt'] === next['tls.crt'] && !trusting) secretsBeforeNodes = true;
@@ -97,7 +98,7 @@ describe('a control plane of three API servers', {
     await watching;
     assert.equal(maxDown, 1, 'one at a time, and every one of them');
     assert.equal(secretsBeforeNodes, false);
-    const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
+    const cas = await Promise.all(nodes().map((node) => plane.readNodeCa(node)));
     for (const ca of cas) assert.equal(ca, `${next['ca.crt'].trim()}\n${plane.first['ca.crt'].trim()}\n`);
     const currentPids = await readPids();
     assert.ok(
@@ -131,7 +132,7 @@ describe('a control plane of three API servers', {
     );
     assert.equal(
       status.served?.hosts[0]?.fingerprint,
-      getFingerprint((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
+      getFingerprint((await plane.cluster.readSecretData('ingress'))?.['tls.crt'] ?? ''),
     );
     const output = await runTlsCommand('status');
     for (const [index, file] of files.entries())
@@ -147,17 +148,18 @@ describe('a control plane of three API servers', {
     await waitForCondition('Served', 'False OtherCertificate');
     await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
     await waitForCondition('Ready', 'True Rotated');
-    for (const node of nodes()) assert.ok((await plane.caOn(node)).includes(plane.first['ca.crt'].trim()));
+    for (const node of nodes())
+      assert.ok((await plane.readNodeCa(node)).includes(plane.first['ca.crt'].trim()));
     assert.match(await runTlsCommand('plan'), /1 +old-ca .* not while a host serves another certificate/u);
   });
 
   test('drops the old CA once the ingress serves the source, and still accepts tokens', async () => {
-    const pem = await plane.caOn(nodes()[0] as never);
-    serve(await plane.cluster.textsOf('dex'));
+    const pem = await plane.readNodeCa(nodes()[0] as never);
+    serve(await plane.cluster.readSecretData('dex'));
     await waitFor(
       'the old CA to go',
       async () => {
-        const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
+        const cas = await Promise.all(nodes().map((node) => plane.readNodeCa(node)));
         return cas.every((ca) => ca.split('BEGIN').length === 2 && pem.startsWith(ca));
       },
       WAIT_OPTIONS,

@@ -33,8 +33,8 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     kube = await startKube();
     await applyManifests(kube.call);
     cluster = createClusterAdmin(kube.call);
-    await cluster.namespace('ingress');
-    await cluster.secret('ingress', material, { type: 'kubernetes.io/tls' });
+    await cluster.createNamespace('ingress');
+    await cluster.createSecret('ingress', material, { type: 'kubernetes.io/tls' });
     rotator = await startRotator(await writeRestrictedKubeconfig(kube, dir.path));
   });
   after(async () => {
@@ -67,26 +67,30 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   const waitUntilSynced = (namespace: string, name?: string) =>
     waitFor(
       `the certificate in ${namespace}`,
-      async () => (await cluster.textsOf(namespace, name))?.['tls.crt'] === material['tls.crt'],
+      async () => (await cluster.readSecretData(namespace, name))?.['tls.crt'] === material['tls.crt'],
       { limitMs: 60_000 },
     );
   const readVersions = async (names: readonly string[]) =>
     Promise.all(
       names.map(
         async (namespace) =>
-          ((await cluster.objectOf(namespace)).metadata as { resourceVersion: string }).resourceVersion,
+          ((await cluster.readSecret(namespace)).metadata as { resourceVersion: string }).resourceVersion,
       ),
     );
 
   test('updates only two fields of existing Secrets, and counts missing ones', async () => {
-    await cluster.namespace('shop');
-    await cluster.namespace('empty');
-    await cluster.secret('shop', { 'tls.crt': 'old', 'tls.key': 'old', extra: 'mine' }, { type: 'Opaque' });
+    await cluster.createNamespace('shop');
+    await cluster.createNamespace('empty');
+    await cluster.createSecret(
+      'shop',
+      { 'tls.crt': 'old', 'tls.key': 'old', extra: 'mine' },
+      { type: 'Opaque' },
+    );
     await cluster.apply('common', buildSpec());
     await waitForCondition('common', 'Ready', 'True Rotated');
-    const shop = await cluster.textsOf('shop');
+    const shop = await cluster.readSecretData('shop');
     assert.deepEqual(shop, { 'tls.crt': material['tls.crt'], 'tls.key': material['tls.key'], extra: 'mine' });
-    const object = await cluster.objectOf('shop');
+    const object = await cluster.readSecret('shop');
     assert.equal(object.type, 'Opaque');
     assert.equal((object.metadata as { annotations?: unknown }).annotations, undefined);
     const { targets, source } = await cluster.status('common');
@@ -101,15 +105,15 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
           (entry) => entry.msg === 'target missing' && entry.namespace === 'empty' && entry.level === 'debug',
         ),
     );
-    assert.equal(await cluster.textsOf('empty'), undefined);
+    assert.equal(await cluster.readSecretData('empty'), undefined);
   });
 
   test('creates Secrets with createIfMissing, including in namespaces added later', async () => {
     await cluster.change('common', { createIfMissing: true });
     await waitUntilSynced('empty');
-    await cluster.namespace('later');
+    await cluster.createNamespace('later');
     await waitUntilSynced('later');
-    const createdSecret = await cluster.objectOf('later');
+    const createdSecret = await cluster.readSecret('later');
     assert.equal(createdSecret.type, 'kubernetes.io/tls');
     const { annotations } = createdSecret.metadata as { annotations: Record<string, string> };
     assert.match(annotations['tls.dropapp.ru/created-for'] ?? '', /^[0-9a-f-]{36}$/u);
@@ -166,7 +170,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     }
     await cluster.remove(cluster.secretPath('ingress'));
     await waitForCondition('common', 'Ready', 'False SourceMissing');
-    await cluster.secret('ingress', { 'tls.crt': validMaterial['tls.crt'] });
+    await cluster.createSecret('ingress', { 'tls.crt': validMaterial['tls.crt'] });
     await waitForCondition('common', 'Ready', 'False SourceIncomplete');
     assert.deepEqual(await readVersions(['shop']), [before]);
     await cluster.setSecret('ingress', validMaterial);
@@ -185,11 +189,11 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.setSecret('later', { 'tls.key': 'edited' });
     await waitFor(
       'the key',
-      async () => (await cluster.textsOf('later'))?.['tls.key'] === material['tls.key'],
+      async () => (await cluster.readSecretData('later'))?.['tls.key'] === material['tls.key'],
     );
     await cluster.setSecret('later', { 'tls.crt': 'again' });
     await waitForCondition('common', 'SecretsSynced', 'False Contested');
-    assert.equal((await cluster.textsOf('later'))?.['tls.crt'], 'again');
+    assert.equal((await cluster.readSecretData('later'))?.['tls.crt'], 'again');
     const { targets, failures } = await cluster.status('common');
     assert.equal(targets?.contested, 1);
     assert.equal(failures?.[0]?.namespace, 'later');
@@ -198,10 +202,10 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('reports a Secret that is immutable or over quota, and still writes the others', async () => {
-    await cluster.namespace('stone');
+    await cluster.createNamespace('stone');
     await waitUntilSynced('stone');
     await cluster.merge(cluster.secretPath('stone'), { immutable: true });
-    await cluster.namespace('full');
+    await cluster.createNamespace('full');
     await waitUntilSynced('full');
     await cluster.merge(cluster.secretPath('full'), {
       data: { 'tls.crt': 'YQ==', big: Buffer.alloc(1_047_900, 97).toString('base64') },
@@ -228,15 +232,15 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     assert.equal(await cluster.condition('common', 'Ready'), 'True Rotated');
     await cluster.removeIngress('common');
     await waitForCondition('younger', 'Ready', 'True Rotated');
-    assert.ok(await cluster.textsOf('later'), 'Retain is the default');
+    assert.ok(await cluster.readSecretData('later'), 'Retain is the default');
     await cluster.removeIngress('younger');
-    await waitFor('its end', async () => !(await cluster.ingressThere('younger')));
+    await waitFor('its end', async () => !(await cluster.hasIngress('younger')));
   });
 
   test('with deletionPolicy Delete, deletes only Secrets it created, when their namespace or the IngressTLS is removed', async () => {
-    for (const name of ['left', 'right']) await cluster.namespace(name);
-    await cluster.namespace('foreign');
-    await cluster.secret('foreign', { 'tls.crt': 'x', 'tls.key': 'x' });
+    for (const name of ['left', 'right']) await cluster.createNamespace(name);
+    await cluster.createNamespace('foreign');
+    await cluster.createSecret('foreign', { 'tls.crt': 'x', 'tls.key': 'x' });
     await cluster.apply(
       'tidy',
       buildSpec({
@@ -247,13 +251,16 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     );
     for (const name of ['left', 'right', 'foreign']) await waitUntilSynced(name);
     await cluster.change('tidy', { namespaces: ['left', 'foreign'] });
-    await waitFor('the one that left the list', async () => (await cluster.textsOf('right')) === undefined);
-    assert.ok(await cluster.textsOf('left'));
+    await waitFor(
+      'the one that left the list',
+      async () => (await cluster.readSecretData('right')) === undefined,
+    );
+    assert.ok(await cluster.readSecretData('left'));
     await cluster.removeIngress('tidy');
-    await waitFor('its end', async () => !(await cluster.ingressThere('tidy')));
-    assert.equal(await cluster.textsOf('left'), undefined);
-    assert.ok(await cluster.textsOf('foreign'), 'somebody else made it');
-    assert.ok(await cluster.textsOf('shop'), 'another IngressTLS made it');
+    await waitFor('its end', async () => !(await cluster.hasIngress('tidy')));
+    assert.equal(await cluster.readSecretData('left'), undefined);
+    assert.ok(await cluster.readSecretData('foreign'), 'somebody else made it');
+    assert.ok(await cluster.readSecretData('shop'), 'another IngressTLS made it');
   });
 
   test('rejects disallowed specs, in either the CRD or the rotator', async () => {
@@ -288,7 +295,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
         nodes: { matchLabels: { a: 'b' }, list: [{ name: 'n', address: '10.0.0.1' }] },
       },
     });
-    await cluster.namespace('elsewhere');
+    await cluster.createNamespace('elsewhere');
     await cluster.apply('outside', {
       ...buildSpec(),
       sourceSecretRef: { namespace: 'elsewhere', name: 'ingress-tls' },
@@ -309,7 +316,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.change('unnamed', { sourceSecretRef: { namespace: 'ingress', name: 'unnamed' } });
     await waitForCondition('unnamed', 'SecretsSynced', 'False SourceForbidden');
     await cluster.removeIngress('unnamed');
-    await waitFor('its end', async () => !(await cluster.ingressThere('unnamed')));
+    await waitFor('its end', async () => !(await cluster.hasIngress('unnamed')));
   });
 
   test('the service account cannot read other Secrets or create other Leases', async () => {

@@ -91,7 +91,7 @@ test('starts without NATS, and publishes spooled messages once it is available',
   await using bus = createDeferredBus(
     {
       natsUrl: `nats://127.0.0.1:${port}`,
-      natsNkeySeed: createSecret(real.nkeySeedOf('tls-rotator')),
+      natsNkeySeed: createSecret(real.getNkeySeed('tls-rotator')),
       natsCaFile: undefined,
     },
     logger,
@@ -108,7 +108,7 @@ test('starts without NATS, and publishes spooled messages once it is available',
   assert.equal(telemetry.seen.pending, 2);
   await real.nats.restart();
   await waitFor('both to be stored', () => telemetry.seen.pending === 0, { limitMs: 30_000 });
-  const observer = await real.witness();
+  const observer = await real.connectObserver();
   for (const [stream, count] of [
     ['AUDIT', 1],
     ['EVENTS', 1],

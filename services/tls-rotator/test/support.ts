@@ -188,13 +188,13 @@ export function createClusterAdmin(call: KubeCall) {
   return {
     merge,
     secretPath,
-    namespace: (name: string) =>
+    createNamespace: (name: string) =>
       callOrThrow(call, 'POST', '/api/v1/namespaces', {
         apiVersion: 'v1',
         kind: 'Namespace',
         metadata: { name },
       }),
-    async secret(
+    async createSecret(
       namespace: string,
       texts: Readonly<Record<string, string>>,
       overrides: Json = {},
@@ -210,7 +210,7 @@ export function createClusterAdmin(call: KubeCall) {
           Object.entries(texts).map(([key, text]) => [key, text === null ? null : base64(text)]),
         ),
       }),
-    async textsOf(namespace: string, name?: string): Promise<Record<string, string> | undefined> {
+    async readSecretData(namespace: string, name?: string): Promise<Record<string, string> | undefined> {
       const { status, value } = await call('GET', secretPath(namespace, name));
       if (status === 404) return undefined;
       const { data = {} } = toPlain(value) as { data?: Record<string, string> };
@@ -218,7 +218,7 @@ export function createClusterAdmin(call: KubeCall) {
         Object.entries(data).map(([key, text]) => [key, Buffer.from(text, 'base64').toString('utf8')]),
       );
     },
-    objectOf: async (namespace: string, name?: string) =>
+    readSecret: async (namespace: string, name?: string) =>
       callOrThrow(call, 'GET', secretPath(namespace, name)),
     apply: (name: string, spec: Json) =>
       callOrThrow(call, 'POST', INGRESS_TLS_PATH, {
@@ -232,7 +232,7 @@ export function createClusterAdmin(call: KubeCall) {
       merge(`${INGRESS_TLS_PATH}/${name}`, { metadata: { annotations } }),
     remove: (apiPath: string) => call('DELETE', apiPath),
     removeIngress: (name: string) => call('DELETE', `${INGRESS_TLS_PATH}/${name}`),
-    ingressThere: async (name: string) => (await call('GET', `${INGRESS_TLS_PATH}/${name}`)).status === 200,
+    hasIngress: async (name: string) => (await call('GET', `${INGRESS_TLS_PATH}/${name}`)).status === 200,
     async status(
       name: string,
     ): Promise<IngressTlsStatus & { conditions: NonNullable<IngressTlsStatus['conditions']> }> {
@@ -245,7 +245,7 @@ export function createClusterAdmin(call: KubeCall) {
      * Waits until a condition has the expected status and reason, such as `True Rotated`, and a matching message.
      * @returns the message
      */
-    async until(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
+    async waitForCondition(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
       const poll = async () => {
         const condition = (await this.status(name)).conditions.find((candidate) => candidate.type === type);
         const isMatch =
@@ -259,7 +259,7 @@ export function createClusterAdmin(call: KubeCall) {
      * Waits for a Kubernetes Event that matches the pattern when formatted as `reportingComponent type reason message`.
      * @returns all matching events
      */
-    untilEvent(pattern: RegExp): Promise<string[]> {
+    waitForEvent(pattern: RegExp): Promise<string[]> {
       const poll = async () => {
         const { items } = await callOrThrow(call, 'GET', '/api/v1/namespaces/default/events');
         const lines = (items as Json[]).map((event) =>

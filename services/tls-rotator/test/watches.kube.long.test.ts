@@ -75,11 +75,11 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     client = createKubeClient(file);
     return startReflector<string>(wrap(client), {
       path: '/api/v1/namespaces',
-      keep: ({ metadata }) => metadata.resourceVersion,
+      transform: ({ metadata }) => metadata.resourceVersion,
       onChange: () => {},
       relistMs: 600_000,
       silenceMs: 60_000,
-      watcher: telemetry,
+      telemetry,
       ...options,
     });
   };
@@ -91,7 +91,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await using reflector = await open(kube.url);
     await reflector.synced;
     assert.ok(reflector.get('default'));
-    await cluster().namespace('first');
+    await cluster().createNamespace('first');
     await waitForKey(reflector, 'first');
     assert.deepEqual(calls, ['listed']);
     client[Symbol.dispose]();
@@ -102,7 +102,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await using reflector = await open(`https://127.0.0.1:${proxy.port}`, { silenceMs: 1500 });
     await reflector.synced;
     proxy.silence();
-    await cluster().namespace('meanwhile');
+    await cluster().createNamespace('meanwhile');
     await waitForKey(reflector, 'meanwhile');
     assert.ok(calls.includes('silent'), calls.join());
     client[Symbol.dispose]();
@@ -171,7 +171,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     });
     await using reflector = await open(kube.url, { wrap });
     await waitFor('the second list', () => calls.filter((entry) => entry === 'listed').length === 2);
-    await cluster().namespace('after-refusal');
+    await cluster().createNamespace('after-refusal');
     await waitForKey(reflector, 'after-refusal');
     assert.deepEqual(calls, ['listed', 'rate_limited', 'listed']);
     client[Symbol.dispose]();
@@ -181,9 +181,9 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await using reflector = await open(kube.url);
     await reflector.synced;
     const [, version = ''] = [...reflector.entries()].find(([name]) => name === 'default') ?? [];
-    await cluster().namespace('before');
+    await cluster().createNamespace('before');
     await kube.restartApiserver();
-    await cluster().namespace('afterwards');
+    await cluster().createNamespace('afterwards');
     const lines: string[] = [];
     const recordLine = (line: string) => void lines.push(line);
     const query = { resourceVersion: version };
@@ -217,15 +217,15 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     calls = [];
     await using reflector = startReflector<string>(client, {
       path: '/api/v1/namespaces',
-      keep: ({ metadata }) => metadata.resourceVersion,
+      transform: ({ metadata }) => metadata.resourceVersion,
       onChange: () => {},
       relistMs: 600_000,
       silenceMs: 60_000,
-      watcher: telemetry,
+      telemetry,
     });
     await waitFor('the second list', () => calls.filter((entry) => entry === 'listed').length === 2);
     assert.match(responses.join(), /"code":410|Expired/u);
-    await cluster().namespace('after-gone');
+    await cluster().createNamespace('after-gone');
     await waitForKey(reflector, 'after-gone');
     assert.deepEqual(calls, ['listed', 'listed']);
     real[Symbol.dispose]();

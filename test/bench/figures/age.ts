@@ -63,7 +63,7 @@ async function prepareOperations(bench: BenchStack, versions: number) {
   const { api, stack } = bench;
   const bridge = bench.connect(await bench.addMaster('m1'));
   await fillBenchEstate(api, 'm1');
-  await fillHistory(bench.place, versions);
+  await fillHistory(bench.storeLocation, versions);
   const { clock } = (await api.call('POST', '/collections', { id: 'last', name: 'last' })).value as {
     clock: bigint;
   };

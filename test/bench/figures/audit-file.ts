@@ -23,7 +23,7 @@ export const auditFileFigure: BenchFigure = {
   about: 'audit records per second from stream to file, compared with a bare consumer that appends and syncs',
   async measure({ repeats }) {
     await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32, syncAlways: true });
-    const connection = await sink.bus.witness();
+    const connection = await sink.bus.connectObserver();
     const padding = 'x'.repeat(EVENT_BYTES - 400);
     const ours = async () => {
       await repeatConcurrently(() =>

@@ -15,7 +15,7 @@ export const auditHttpFigure: BenchFigure = {
   about: 'how long a request waits for its audit records in blocking-strict, compared with bare publishes',
   async measure({ repeats, trialMs }) {
     await using bus = await startRealBus({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32 });
-    const publisher = await bus.as('pillar-api');
+    const publisher = await bus.connectAs('pillar-api');
     const start = (mode: 'batch' | 'blocking-strict') =>
       startApp({
         bus: publisher,

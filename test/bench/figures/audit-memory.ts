@@ -36,12 +36,12 @@ export const auditMemoryFigure: BenchFigure = {
         AUDIT_LOG_PATH: path.join(dir.path, 'audit.log'),
         AUDIT_WEBHOOK_CONFIG_FILE: webhook,
         NATS_URL: bus.nats.url,
-        NATS_NKEY_SEED: bus.nkeySeedOf('audit-sink'),
+        NATS_NKEY_SEED: bus.getNkeySeed('audit-sink'),
         OPS_PORT: '0',
         AUDIT_WEBHOOK_MAX_BACKLOG: String(2 * LARGE_BACKLOG),
       },
     });
-    const publisher = await bus.as('pillar-api');
+    const publisher = await bus.connectAs('pillar-api');
     const backlog = large ? LARGE_BACKLOG : DEFAULT_BACKLOG;
     const peaks: number[] = [];
     const publishUpTo = async (count: number, published: number) => {

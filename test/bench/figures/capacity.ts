@@ -37,7 +37,7 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
     merger: await readResidentMiB(merger.pid),
   };
   {
-    await using store = await openBenchStore(bench.place);
+    await using store = await openBenchStore(bench.storeLocation);
     await fillPillars(store, 'm1', 0, pillars, (text) => report(`${kind}: ${text}`));
   }
   const disk = (await readDirSize(bench.storeDir)) - before.disk;

@@ -36,7 +36,7 @@ export const consoleFigure: BenchFigure = {
     await using browser = await launchBrowser();
     const tab = await openTab(browser, world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
-    await tab.sees(/50,0\d\d/u);
+    await tab.waitForText(/50,0\d\d/u);
     const rows: BenchRow[] = [];
     for (const { what, goalMs, isEveryRound, run } of [
       ...createReadTrials(tab),
@@ -61,15 +61,15 @@ export const consoleFigure: BenchFigure = {
 
 function createReadTrials(tab: ConsoleTab): Trial[] {
   const filter = (screen: string) => async (round: number) => {
-    await tab.go(screen);
-    await tab.sees(/50,0\d\d/u);
+    await tab.goTo(screen);
+    await tab.waitForText(/50,0\d\d/u);
     await tab.page.getByLabel('Filter by name').focus();
     return await measureUntilVisible(tab, `node-${9999 - round}.example`, () =>
       tab.page.keyboard.insertText(`e-${9999 - round}.`),
     );
   };
   const open = async () => {
-    await tab.go('nowhere');
+    await tab.goTo('nowhere');
     const ms = await measureUntilVisible(tab, 'backup_window', () =>
       tab.page.evaluate(`location.hash = '#/${BIG_MINION_SCREEN}'`),
     );
@@ -92,14 +92,14 @@ function createReadTrials(tab: ConsoleTab): Trial[] {
 function createLiveTrials(tab: ConsoleTab, world: TestStack): Trial[] {
   const write = createEstateWriter(world.api);
   const change = async (round: number) => {
-    await tab.go('activity');
+    await tab.goTo('activity');
     await waitUntilLoaded(tab.page);
     return await measureUntilVisible(tab, 'Show 1 new', () =>
       write.pillar({ tgt_type: 'collection', collection_id: 'shops' }, `key_${round}`, 1n),
     );
   };
   const fail = async (round: number) => {
-    await tab.go('health');
+    await tab.goTo('health');
     await writeHook(world, 'exit 1');
     return await measureUntilVisible(tab, `new-${round}.example`, () =>
       write.minion(MASTER, `new-${round}.example`, []),

@@ -15,7 +15,7 @@ export const effectsFigure: BenchFigure = {
   async measure({ repeats }) {
     await using bench = await startBenchStack('sqlite');
     await bench.addMaster('m');
-    await fillMinions(bench.place);
+    await fillMinions(bench.storeLocation);
     const createPillar = (body: object) =>
       bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', ...body }));
     const dbRoute =

@@ -33,7 +33,7 @@ export const generationsFigure: BenchFigure = {
     await using bench = await startBenchStack('sqlite', 2);
     const credentials = await bench.addMaster(MASTER);
     {
-      await using store = await openBenchStore(bench.place);
+      await using store = await openBenchStore(bench.storeLocation);
       await fillStore(store);
     }
     options.report(`${MINIONS} minions, with ${ROOT_PILLARS} shared pillars and one pillar each`);
@@ -104,7 +104,7 @@ async function measureMinionChange(
     ours.push(getDurationMs(last));
     hooks.push(await fetchHookDurationMs(bench, last.id));
     const startMs = performance.now();
-    await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
+    await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
     merges.push(performance.now() - startMs);
   }
   const [row, merge, hook] = [computeSpread(ours), computeSpread(merges), computeSpread(hooks)];

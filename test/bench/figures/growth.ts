@@ -63,8 +63,8 @@ async function compareSizes(store: BenchStore, options: BenchOptions): Promise<B
           floorIs: `${MINIONS.small} minions`,
         },
         needs === undefined
-          ? { atMost: MARGIN, called: 'needs no growth' }
-          : { atMost: (MARGIN * minions) / MINIONS.small, called: `needs ${needs}` },
+          ? { atMost: MARGIN, label: 'needs no growth' }
+          : { atMost: (MARGIN * minions) / MINIONS.small, label: `needs ${needs}` },
       );
       return [row];
     };

@@ -36,7 +36,7 @@ export const identityFigure: BenchFigure = {
     const store = stack.use(await openSqliteStore({ path: path.join(dir, 'estate.sqlite') }));
     await createTask(store);
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
-    const keys = { issuer: async () => ISSUER, find: async () => ({ alg: 'EdDSA', publicKey }) as const };
+    const keys = { getIssuer: async () => ISSUER, find: async () => ({ alg: 'EdDSA', publicKey }) as const };
     const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
     const view = stack.use(await openTaskView());
     const tokens = await Promise.all(Array.from({ length: TOKENS }, () => sign(privateKey)));

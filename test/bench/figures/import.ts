@@ -23,7 +23,9 @@ export const importFigure: BenchFigure = {
       bench.api,
       ids.map((id) => ({ kind: 'minion', master: 'm0', id })),
     );
-    await using client = new MongoClient(bench.place, { writeConcern: { w: 'majority', journal: true } });
+    await using client = new MongoClient(bench.storeLocation, {
+      writeConcern: { w: 'majority', journal: true },
+    });
     const [estate, bare] = [client.db(), client.db(generateDatabaseName())];
     await copyIndexes(estate, bare);
     let round = 0;

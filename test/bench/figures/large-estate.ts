@@ -131,7 +131,7 @@ export const largeEstateFigure: BenchFigure = {
       buildSingleValueRow(
         'disk of one member',
         'MiB',
-        (await readMongoDiskBytes(largeBench.place)) / 2 ** 20,
+        (await readMongoDiskBytes(largeBench.storeLocation)) / 2 ** 20,
       ),
     );
     addRow(await timeOnce(large, 'the first health check', () => get(large, '/health')));
@@ -181,7 +181,7 @@ async function fillEstate(bench: BenchStack, count: number, { report }: BenchOpt
     minions.map((id) => ({ master, id, bridge: bridge as BridgeClient })),
   );
   const minions = allMinions.map(({ master, id }) => ({ master, id, collections: ['role'] }));
-  await fillMongo(bench.place, minions, report);
+  await fillMongo(bench.storeLocation, minions, report);
   // Filling the store does not advance the estate's clock, so make a change to invalidate the cached health check.
   await bench.addMaster('last');
   let calls = 0;

@@ -44,7 +44,7 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<B
   const sealed = bench.connectSealed(credentials);
   const replyBytes = JSON.stringify((await requestPillar(bridge)).pillar).length;
   report(`${store}: each reply is ${replyBytes} bytes`);
-  const mongoUrl = store === 'mongo' ? bench.place : undefined;
+  const mongoUrl = store === 'mongo' ? bench.storeLocation : undefined;
   await using baseline = await startMergeBaseline(replyBytes - SECRET_BYTES, { mongoUrl });
   await using auditedBaseline = await startMergeBaseline(replyBytes - SECRET_BYTES, {
     recorded: true,
@@ -57,16 +57,16 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<B
   ];
   await warmUp(() => requestPillar(bridge));
   await warmUp(() => requestPillar(sealed));
-  await warmUp(baseline.ask);
-  await warmUp(auditedBaseline.ask);
+  await warmUp(baseline.request);
+  await warmUp(auditedBaseline.request);
   const concurrentResults = await interleaveTrials(repeats, {
     ours: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(bridge))),
     sealed: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(sealed))),
-    floor: () => withCpuTime(baseline.pids, () => runLoad(concurrentLoad, baseline.ask)),
+    floor: () => withCpuTime(baseline.pids, () => runLoad(concurrentLoad, baseline.request)),
   });
   const serialResults = await interleaveTrials(repeats, {
     ours: () => runLoad(serialLoad, () => requestPillar(bridge)),
-    floor: () => runLoad(serialLoad, auditedBaseline.ask),
+    floor: () => runLoad(serialLoad, auditedBaseline.request),
   });
   return [
     ...buildSerialRows(store, serialResults),
@@ -93,7 +93,7 @@ async function measureSealWithSalt(
   await using workers = await startSaltWorkers(stack, credentials, CONCURRENCY);
   const { client: _, ...pids } = getProcessIds(stack);
   const trial = (form: BridgeMode) => async () => {
-    const cost = await withCpuTime(pids, () => workers.ask(form, trialMs));
+    const cost = await withCpuTime(pids, () => workers.runLoad(form, trialMs));
     return { ...cost, Salt: cost.workersUs, all: cost.all + cost.workersUs };
   };
   const results = await interleaveTrials(repeats, { ours: trial('sealed'), floor: trial('plain') });

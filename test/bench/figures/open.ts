@@ -32,13 +32,13 @@ export const openFigure: BenchFigure = {
     const rows: BenchRow[] = [];
     for (const size of [SMALL, LARGE]) {
       const ours = await prepareDecryption(bench, size);
-      const sealed = await bao.seal(
+      const sealed = await bao.encrypt(
         Array.from({ length: size }, () => Buffer.from(SECRET).toString('base64')),
       );
       const results = await interleaveTrials(options.repeats, {
         bundled: () => measureItemRate(options, size, ours.openBundled),
         ours: () => measureItemRate(options, size, ours.open),
-        bao: () => measureItemRate(options, size, () => bao.open(sealed)),
+        bao: () => measureItemRate(options, size, () => bao.decrypt(sealed)),
         bare: async () => ({ perSecond: measureBareDecryption(options.trialMs) }),
       });
       rows.push(...buildRows(size, results));
@@ -53,7 +53,7 @@ type Results = Record<'bundled' | 'ours' | 'bao' | 'bare', { perSecond: Spread }
 function buildRows(size: number, { bundled, ours, bao, bare }: Results): BenchRow[] {
   const what = `open, batches of ${size}, ${CONCURRENCY} at once`;
   const row = { unit: 'items/s', better: 'higher', floor: bao.perSecond, floorIs: BAO_LABEL } as const;
-  const goal = size === LARGE ? { called: 'level', atLeast: 0.9 } : { called: 'ahead', atLeast: 1 };
+  const goal = size === LARGE ? { label: 'level', atLeast: 0.9 } : { label: 'ahead', atLeast: 1 };
   const unbundledRow = { ...row, ours: ours.perSecond };
   const loopRow = {
     ...unbundledRow,

@@ -100,10 +100,11 @@ async function timeStore(
     colonnade: [{ colonnade }],
     ...Object.fromEntries(Object.entries(peerModules).map(([name, peer]) => [name, peer.entries])),
   };
-  const timings: Timings = { inRow: new Map(), first: [] };
+  const timings: Timings = { consecutive: new Map(), first: [] };
   for (let i = 0; i < repeats; i++) {
-    const { inRow, first } = await timeOnce(python, dir, entries, report);
-    for (const [name, median] of inRow) timings.inRow.set(name, [...(timings.inRow.get(name) ?? []), median]);
+    const { consecutive, first } = await timeOnce(python, dir, entries, report);
+    for (const [name, median] of consecutive)
+      timings.consecutive.set(name, [...(timings.consecutive.get(name) ?? []), median]);
     timings.first.push(first);
   }
   return timings;
@@ -112,14 +113,14 @@ async function timeStore(
 type Python = { command: string; env: NodeJS.ProcessEnv };
 
 /**
- * Each round's time in milliseconds: `inRow` for every module's consecutive compiles, and `first` for Colonnade's first
+ * Each round's time in milliseconds: `consecutive` for every module's consecutive compiles, and `first` for Colonnade's first
  * compile after a pause.
  */
-type Timings = { inRow: Map<string, number[]>; first: number[] };
+type Timings = { consecutive: Map<string, number[]>; first: number[] };
 
-function toRows({ inRow }: Timings, { peers: peerModules, missing }: PeerModules): BenchRow[] {
-  const ours = computeSpread(inRow.get('colonnade') ?? []);
-  const failedPeers = Object.keys(peerModules).filter((name) => !inRow.has(name));
+function toRows({ consecutive }: Timings, { peers: peerModules, missing }: PeerModules): BenchRow[] {
+  const ours = computeSpread(consecutive.get('colonnade') ?? []);
+  const failedPeers = Object.keys(peerModules).filter((name) => !consecutive.has(name));
   const unavailablePeers = [...missing, ...failedPeers.map((name) => `${name}: returned no pillar`)];
   const row = { unit: 'ms', better: 'lower', ours } as const;
   const rows: BenchRow[] = [
@@ -135,22 +136,22 @@ function toRows({ inRow }: Timings, { peers: peerModules, missing }: PeerModules
   ];
   for (const [name, { is: floorIs }] of Object.entries(peerModules)) {
     if (failedPeers.includes(name)) continue;
-    const floor = computeSpread(inRow.get(name) ?? []);
+    const floor = computeSpread(consecutive.get(name) ?? []);
     const goal = { text: `level: ≤ ${TIE_RATIO} ×`, met: ours.median <= TIE_RATIO * floor.median };
     rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
   }
   return rows;
 }
 
-function buildMongoRow({ inRow }: Timings, vault: PeerModule | undefined): BenchRow {
-  const ours = computeSpread(inRow.get('colonnade') ?? []);
+function buildMongoRow({ consecutive }: Timings, vault: PeerModule | undefined): BenchRow {
+  const ours = computeSpread(consecutive.get('colonnade') ?? []);
   const row = {
     what: "time in ext_pillar on MongoDB, and Salt's vault",
     unit: 'ms',
     better: 'lower',
     ours,
   } as const;
-  const vaultTimes = inRow.get('vault');
+  const vaultTimes = consecutive.get('vault');
   if (vault === undefined || vaultTimes === undefined)
     return { ...row, note: 'vault is unavailable on this machine' };
   const reason =
@@ -166,14 +167,14 @@ function buildMongoRow({ inRow }: Timings, vault: PeerModule | undefined): Bench
  */
 async function measureAfterPause({ first }: Timings, repeats: number): Promise<BenchRow> {
   await using baseline = await startMergeBaseline(FLOOR_REPLY_BYTES);
-  for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.ask();
+  for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.request();
   const medians: number[] = [];
   for (let i = 0; i < repeats; i++) {
     const times: number[] = [];
     for (let pause = 0; pause < PAUSES; pause++) {
       await sleep(PAUSE_MS);
       const startedMs = performance.now();
-      await baseline.ask();
+      await baseline.request();
       times.push(performance.now() - startedMs);
     }
     medians.push(computeSpread(times).median);
@@ -198,7 +199,7 @@ async function timeOnce(
   dir: string,
   entries: object,
   report: (text: string) => void,
-): Promise<{ inRow: [string, number][]; first: number }> {
+): Promise<{ consecutive: [string, number][]; first: number }> {
   const script = path.join(import.meta.dirname, '..', 'parts', 'time_pillars.py');
   const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
   const request = {
@@ -224,7 +225,7 @@ async function timeOnce(
   for (const [name, reason] of Object.entries(failed)) report(`${name} returned no pillar: ${reason}`);
   const working = Object.entries(times).filter(([name]) => failed[name] === undefined);
   return {
-    inRow: working.map(([name, durations]) => [name, computeSpread(durations).median]),
+    consecutive: working.map(([name, durations]) => [name, computeSpread(durations).median]),
     first: computeSpread(first.colonnade ?? []).median,
   };
 }

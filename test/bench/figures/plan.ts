@@ -131,8 +131,8 @@ async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepa
   return { planMs: computeSpread([ms]), mergesMs };
 }
 
-async function addMinions({ place }: BenchStack, count: number): Promise<void> {
-  await using store = await openBenchStore(place);
+async function addMinions({ storeLocation }: BenchStack, count: number): Promise<void> {
+  await using store = await openBenchStore(storeLocation);
   for (let offset = 0; offset < count; offset += LIMITS.pageRows) {
     const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => getFillerMinionId(offset + i));
     const mutations = ids.flatMap((id): Mutation[] => {

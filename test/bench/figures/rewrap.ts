@@ -61,8 +61,8 @@ async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
 }
 
 /** Reads progress directly from the store, because the API would count all remaining values on every request. */
-async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['report']) {
-  await using store = await openEstateStore(parseEstateLocation(place));
+async function rewrapOnce({ api, storeLocation }: BenchStack, report: BenchOptions['report']) {
+  await using store = await openEstateStore(parseEstateLocation(storeLocation));
   await rotate(api);
   await api.call('POST', '/keys/pillars/rewrap');
   const readFinishedRun = async () => {
@@ -124,7 +124,7 @@ async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): 
 }
 
 async function mergeOnce(bridge: BridgeClient): Promise<void> {
-  const reply = await bridge.ask({ minionId: BENCH_MINION, pillarenv: 'auto', ttlMs: 5000 });
+  const reply = await bridge.requestPillar({ minionId: BENCH_MINION, pillarenv: 'auto', ttlMs: 5000 });
   if (!reply.ok) throw new Error(`a merge was refused: ${reply.error.code}`);
 }
 

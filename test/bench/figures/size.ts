@@ -14,7 +14,7 @@ export const sizeFigure: BenchFigure = {
     await using bench = await startBenchStack('sqlite');
     const bridge = bench.connect(await bench.addMaster('m1'));
     await fillBenchEstate(bench.api, 'm1');
-    await using store = await openBenchStore(bench.place);
+    await using store = await openBenchStore(bench.storeLocation);
     const runMerge = () => requestPillar(bridge);
     for (let merges = 0; merges < WARM_UP_MERGES; merges++) await runMerge();
     const rows: BenchRow[] = [];

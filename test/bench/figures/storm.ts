@@ -37,7 +37,7 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
     masters.push({ id, bridges, minions });
   }
   await fillBenchEstate(bench.api, 'm0');
-  await putMinions(bench.place, masters);
+  await putMinions(bench.storeLocation, masters);
   await using baseline = await startMergeBaseline(REPLY_BYTES);
   const readMergerMemory = async () =>
     (await Promise.all(bench.stack.mergers.map(({ pid }) => readResidentMiB(pid)))).reduce(
@@ -144,7 +144,7 @@ async function timeBaselineStorm(baseline: MergeBaseline): Promise<number> {
   let remaining = MINIONS;
   await Promise.all(
     Array.from({ length: MASTERS * WORKERS }, async () => {
-      while (remaining-- > 0) await baseline.ask();
+      while (remaining-- > 0) await baseline.request();
     }),
   );
   return (performance.now() - startedMs) / 1000;

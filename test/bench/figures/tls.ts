@@ -118,11 +118,11 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
         secretName: SECRET,
         createIfMissing: false,
         data,
-        rivalIn: () => undefined,
+        findOtherOwner: () => undefined,
         selection: { targets: names, terminating: [], absent: [] },
         targets: {
           get: (namespace) => views.get(namespace),
-          note: (secret) => void views.set(secret.metadata.namespace ?? '', toTargetView(secret)),
+          recordWrite: (secret) => void views.set(secret.metadata.namespace ?? '', toTargetView(secret)),
         },
       });
       if (counts.updated + counts.unchanged !== names.length) throw new Error(JSON.stringify(counts));

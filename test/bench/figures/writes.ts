@@ -34,7 +34,7 @@ export const writesFigure: BenchFigure = {
     await using bench = await startBenchStack('sqlite', 1, NO_RATE_LIMIT);
     await bench.addMaster('m1');
     await fillBenchEstate(bench.api, 'm1');
-    await fillHistory(bench.place, OLD_VERSIONS);
+    await fillHistory(bench.storeLocation, OLD_VERSIONS);
     // It has no members, because no minion could receive this many pillars.
     await createEstateWriter(bench.api).collection('vault');
     const secrets = await measureSecrets(bench, options);

@@ -8,7 +8,7 @@ import { tempDir } from '../../support/temp.ts';
 import { encryptEnvelope, parseKek } from './envelope.ts';
 
 export type MergeBaseline = AsyncDisposable & {
-  ask(): Promise<void>;
+  request(): Promise<void>;
   pids: Readonly<Record<string, number>>;
 };
 
@@ -62,7 +62,7 @@ export async function startMergeBaseline(
     const request = 'x'.repeat(REQUEST_BYTES);
     return {
       pids: { client: process.pid, kms: kms.pid, merger: merger.pid, nats: nats.pid, redis: redis.pid },
-      async ask() {
+      async request() {
         const id = await commands.xadd('floor:req', '*', 'data', request);
         const redis = idle.pop() ?? connectRedis();
         const popped = await redis.blpop(`floor:rep:${id}`, 10);

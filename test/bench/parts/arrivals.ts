@@ -4,7 +4,7 @@ const LOST_AFTER_MS = 60_000;
 
 /** Matches events that arrive with the calls that sent them. */
 export type ArrivalTracker = {
-  note(id: string): void;
+  record(id: string): void;
   /**
    * Publishes an event with a new ID, and waits for it.
    * @throws if it is refused or doesn't arrive within a minute
@@ -15,7 +15,7 @@ export type ArrivalTracker = {
 export function createArrivalTracker(): ArrivalTracker {
   const waiting = new Map<string, () => void>();
   return {
-    note: (id) => waiting.get(id)?.(),
+    record: (id) => waiting.get(id)?.(),
     async roundTrip(publish) {
       const id = randomUUID();
       const { promise, resolve, reject } = Promise.withResolvers<void>();

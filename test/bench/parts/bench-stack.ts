@@ -29,7 +29,7 @@ const MONGO_CACHE_GIB = 2;
 
 export type BenchStack = AsyncDisposable & {
   /** The store's location in the form that `openEstateStore` takes. `storeDir` holds its files. */
-  place: string;
+  storeLocation: string;
   storeDir: string;
   /** The IDs of MongoDB's processes. */
   storePids: readonly number[];
@@ -75,7 +75,7 @@ export async function startBenchStack(
       );
     };
     return {
-      place: env.STORE_URL ?? `sqlite://${stack.storePath}`,
+      storeLocation: env.STORE_URL ?? `sqlite://${stack.storePath}`,
       storeDir: mongo?.members[0]?.dir ?? path.dirname(stack.storePath),
       storePids: mongo?.members.map(({ pid }) => pid) ?? [],
       stack,
@@ -123,7 +123,7 @@ export const BENCH_MINION = 'web-1.example';
  * @throws if it fails, because timing failed merges would be meaningless
  */
 export async function requestPillar(bridge: BridgeClient, minionId = BENCH_MINION) {
-  const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
+  const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
   if (!reply.ok) throw new Error(`${minionId}: ${reply.error.message}`);
   return reply;
 }

@@ -73,7 +73,7 @@ export async function createNatsSender(
     const messages = await inbox.consume({
       callback(message) {
         message.ack();
-        arrivals.note(message.json<{ id: string }>().id);
+        arrivals.record(message.json<{ id: string }>().id);
       },
     });
     resources.defer(() => messages.stop());
@@ -91,7 +91,7 @@ export function createHttpSender(resources: AsyncDisposableStack, hosts: readonl
   const receive = async (host: EnrolledHost) => {
     while (!isStopping) {
       const { items } = await postAsHost(host, '/events/next', { limit: 100, wait_s: 5 });
-      for (const { event } of items) arrivals.note(event.id);
+      for (const { event } of items) arrivals.record(event.id);
       if (items.length > 0)
         await postAsHost(host, '/events/ack', { receipts: items.map(({ receipt }) => receipt) });
     }

@@ -70,7 +70,7 @@ export async function fillGrowingEstate(bench: BenchStack, shape: EstateShape): 
   for (const records of [buildCollectionRecords(shape), buildSecretRecords(shape)])
     for (let offset = 0; offset < records.length; offset += IMPORT_BATCH_SIZE)
       await importRecords(bench.api, records.slice(offset, offset + IMPORT_BATCH_SIZE));
-  await using store = await openBenchStore(bench.place);
+  await using store = await openBenchStore(bench.storeLocation);
   const { owner = '' } = (await store.getCollection('prod')) ?? {};
   await writeEach(store, 1, () => buildPlainPillars(rootTarget, buildNumberedNames('base', 31)));
   await writeEach(store, shape.roles, (index) =>
@@ -84,7 +84,7 @@ export async function fillGrowingEstate(bench: BenchStack, shape: EstateShape): 
   );
   await addSchema(bench.api, 'collection:role-2:service2_0', 'port');
   await writeEach(store, shape.minions, (index) => buildMinionChanges(shape.minion(index)));
-  if (bench.storePids.length > 0) await insertInventories(bench.place, shape);
+  if (bench.storePids.length > 0) await insertInventories(bench.storeLocation, shape);
   else await writeEach(store, shape.minions, (index) => [buildInventoryChange(shape.minion(index))]);
   // A new reference also makes pillar-api look for missing passwords. `force` skips a pass over all minions.
   const outline = { site: { '!ref': 'colonnade:grains:site' } };

@@ -119,7 +119,7 @@ function buildDataFiles(random: Random): Record<string, string> {
     Object.fromEntries(keys.map((key) => [key, createValue()]));
   const person = () => ({
     fullname: `${word()} ${word()}`,
-    groups: ['users', ...random.some(GROUPS, 3)],
+    groups: ['users', ...random.pickSome(GROUPS, 3)],
     key: `ssh-rsa AAAAB3NzaC1yc2E${generateString(random, BASE64, 357)}`,
   });
   const version = () => `${random.below(9)}.${random.below(30)}.${random.below(20)}-${random.below(5)}`;
@@ -127,7 +127,7 @@ function buildDataFiles(random: Random): Record<string, string> {
   const check = () => ({
     command: `/usr/lib/monitoring/check_${word()} --warning ${random.below(80)} --critical 95`,
     interval: 30 * (1 + random.below(10)),
-    notify: random.some(GROUPS, 2),
+    notify: random.pickSome(GROUPS, 2),
     enabled: random.chance(0.9),
   });
   const setting = () => random.pick([random.below(65_536), random.chance(0.5), word(), `/srv/${word()}`]);

@@ -15,7 +15,7 @@ export type SaltWorkers = AsyncDisposable & {
    * Has all workers send requests for `ms` milliseconds. `workersUs` is their own CPU time per request.
    * @throws if a request fails
    */
-  ask(form: BridgeMode, ms: number): Promise<{ perSecond: number; workersUs: number }>;
+  runLoad(form: BridgeMode, ms: number): Promise<{ perSecond: number; workersUs: number }>;
 };
 
 /**
@@ -41,7 +41,7 @@ export async function startSaltWorkers(
   const send = (command: object) => child.stdin.write(`${JSON.stringify(command)}\n`);
   send({ workers, minion: BENCH_MINION, forms });
   return {
-    async ask(form, ms) {
+    async runLoad(form, ms) {
       const startedMs = performance.now();
       send({ form, ms });
       const { value, done } = await outputLines.next();

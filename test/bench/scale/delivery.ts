@@ -20,9 +20,9 @@ export async function measureDelivery(options: BenchOptions): Promise<BenchRow[]
   return await measureScaling(options, {
     what: `events delivered, ${SUBSCRIBERS} subscribers`,
     instances,
-    callersEach: 48,
+    callersPerInstance: 48,
     counter: 'colonnade_api_events_delivered_total',
     token: stack.secrets.adminToken,
-    ask: () => send(sentCount++),
+    request: () => send(sentCount++),
   });
 }

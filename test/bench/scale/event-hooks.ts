@@ -16,7 +16,7 @@ import { measureScaling } from './subject.ts';
 
 const SUBJECTS = 50;
 
-type Runners = { instances: ServiceProcess[]; ask(subject: number): Promise<void> };
+type Runners = { instances: ServiceProcess[]; request(subject: number): Promise<void> };
 
 /** Measures a hook that does nothing, so that the cost is that of starting and recording it. */
 export async function measureBusyHooks(options: BenchOptions): Promise<BenchRow[]> {
@@ -24,7 +24,7 @@ export async function measureBusyHooks(options: BenchOptions): Promise<BenchRow[
   return await measureScaling(options, {
     ...(await startRunners(resources, 4, ':')),
     what: 'event hooks',
-    callersEach: 8,
+    callersPerInstance: 8,
   });
 }
 
@@ -37,8 +37,8 @@ export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): P
   ];
   const load = { concurrency: SUBJECTS, ms: trialMs };
   const { ours, floor } = await interleaveTrials(repeats, {
-    ours: () => runLoad(load, threeRunners.ask),
-    floor: () => runLoad(load, singleRunner.ask),
+    ours: () => runLoad(load, threeRunners.request),
+    floor: () => runLoad(load, singleRunner.request),
   });
   const row = { what: 'event hooks of 200 ms, 3 runners', unit: '/s', better: 'higher' } as const;
   return [
@@ -60,14 +60,14 @@ async function startRunners(
   const pipe = path.join(stack.dir, 'finished');
   execFileSync('mkfifo', [pipe]);
   const input = resources.adopt(new Socket({ fd: openSync(pipe, 'r+') }), (socket) => void socket.destroy());
-  createInterface({ input }).on('line', arrivals.note);
+  createInterface({ input }).on('line', arrivals.record);
   const script = `#!/bin/sh\n${command}\necho "$COLONNADE_EVENT_ID" > '${pipe}'\n`;
   await writeFile(path.join(stack.hooksDir, 'external-event', '10-report'), script, { mode: 0o755 });
   const type = 'order.placed';
   const shop = await createExchangeTestClient(stack).register('shop', { types: [{ type }] });
   return {
     instances: await replaceRunner(resources, stack, count),
-    ask: (subject) =>
+    request: (subject) =>
       arrivals.roundTrip((id) => postAsHost(shop, '/events', { id, type, subject: `/${subject}` })),
   };
 }

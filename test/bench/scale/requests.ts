@@ -15,9 +15,9 @@ export async function measureMerges(options: BenchOptions): Promise<BenchRow[]> 
   return await measureScaling(options, {
     what: 'merges',
     instances: bench.stack.mergers,
-    callersEach: 64,
+    callersPerInstance: 64,
     counter: 'colonnade_merger_requests_total',
-    ask: () => requestPillar(bridge),
+    request: () => requestPillar(bridge),
   });
 }
 
@@ -29,9 +29,9 @@ export async function measureKms(options: BenchOptions): Promise<BenchRow[]> {
   return await measureScaling(options, {
     what: `crypto-kms, batches of ${SECRETS_PER_BATCH} secrets`,
     instances: [bench.stack.kms, ...(await startExtraInstances(resources, bench.stack.kms, 3))],
-    callersEach: 32,
+    callersPerInstance: 32,
     counter: 'colonnade_kms_requests_total',
-    ask: open,
+    request: open,
   });
 }
 
@@ -65,9 +65,9 @@ async function measureApi(
   return await measureScaling(options, {
     ...kind,
     instances,
-    callersEach: 8,
+    callersPerInstance: 8,
     counter: 'colonnade_api_http_requests_total',
     token: stack.secrets.adminToken,
-    ask: (caller, count) => call(clients[caller % count] as ApiClient),
+    request: (caller, count) => call(clients[caller % count] as ApiClient),
   });
 }

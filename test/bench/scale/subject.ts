@@ -15,31 +15,33 @@ const WARM_UP_TRIALS = 8;
 const MIN_THROTTLED = 0.9;
 const MIN_IDLE = 0.2;
 
-/** Four running instances of a service. `ask` sends a request to one of the first `count` instances. */
+/** Four running instances of a service. `request` sends a request to one of the first `count` instances. */
 type ScalingTarget = {
   what: string;
   instances: readonly ServiceProcess[];
-  callersEach: number;
+  callersPerInstance: number;
   /** The name of the metric that counts an instance's requests, if each counts its own. */
   counter?: string;
   /** pillar-api shows its metrics only to a caller with a token. */
   token?: string;
   /** All instances wait for one store, so there is no goal. */
   isSerial?: boolean;
-  ask(caller: number, count: number): Promise<unknown>;
+  request(caller: number, count: number): Promise<unknown>;
 };
 
 type Measurement = { perSecond: Spread; isValid: boolean; note: string };
 
 /** Measures four instances, then two, then one, stopping the extra ones along the way. */
 export async function measureScaling(options: BenchOptions, target: ScalingTarget): Promise<BenchRow[]> {
-  const { what, instances, callersEach, ask } = target;
+  const { what, instances, callersPerInstance, request } = target;
   const ms = WARM_UP_TRIALS * options.trialMs;
-  await runLoad({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
+  await runLoad({ concurrency: 4 * callersPerInstance, ms }, (caller) => request(caller, 4));
   const measure = async (count: number, cores: number) => {
     for (const surplus of instances.slice(count)) await surplus.kill('SIGTERM');
     // Let the remaining instances take over.
-    await runLoad({ concurrency: count * callersEach, ms: options.trialMs }, (caller) => ask(caller, count));
+    await runLoad({ concurrency: count * callersPerInstance, ms: options.trialMs }, (caller) =>
+      request(caller, count),
+    );
     const measurement = await measureWithQuota(options, target, count, cores);
     options.report(
       `${what}, ${count} × ${cores} cores: ${measurement.perSecond.median.toFixed(0)}/s; ${measurement.note}`,
@@ -81,7 +83,7 @@ export async function measureScaling(options: BenchOptions, target: ScalingTarge
 
 async function measureWithQuota(
   { repeats, trialMs }: BenchOptions,
-  { instances, callersEach, counter, token, ask }: ScalingTarget,
+  { instances, callersPerInstance, counter, token, request }: ScalingTarget,
   count: number,
   cores: number,
 ): Promise<Measurement> {
@@ -96,11 +98,11 @@ async function measureWithQuota(
   const getIdleFraction = watchIdle();
   // Scale the load with the quota, so that each instance has as many callers as it would on its own.
   const load = {
-    concurrency: Math.round((callersEach * count * cores) / CORES_PER_INSTANCE),
+    concurrency: Math.round((callersPerInstance * count * cores) / CORES_PER_INSTANCE),
     ms: trialMs / 2,
   };
   const { ours } = await interleaveTrials(repeats, {
-    ours: () => runLoad(load, (caller) => ask(caller, count)),
+    ours: () => runLoad(load, (caller) => request(caller, count)),
   });
   const idle = getIdleFraction();
   const throttled = quotas

@@ -39,12 +39,12 @@ const NAMES = ['foo', 'Level', 'rule', 'users ', 'metadata', 'namespace', 'RULES
 export function generatePolicy(random: Random): string {
   const yaml = random.chance(0.6);
   const faultRate = random.chance(0.5) ? 0 : random.pick([0.005, 0.02, 0.1]);
-  const tree = generatePolicyTree({ random, yaml, faults: faultRate });
+  const tree = generatePolicyTree({ random, yaml, faultRate });
   const text = yaml ? addAnchors(toYaml(tree, random), random) : toJson(tree, random);
   return random.chance(0.04) ? corrupt(text, yaml, random) : text;
 }
 
-type GeneratorContext = { random: Random; yaml: boolean; faults: number };
+type GeneratorContext = { random: Random; yaml: boolean; faultRate: number };
 
 function generatePolicyTree(context: GeneratorContext): DocumentTree {
   const { random } = context;
@@ -136,7 +136,7 @@ function generateResources(context: GeneratorContext): DocumentTree {
 function generateStrings(context: GeneratorContext, list: readonly string[]): DocumentTree {
   if (shouldInjectFault(context)) return generateBadValue(context);
   const strings = context.random
-    .some(list, 3)
+    .pickSome(list, 3)
     .map((text): DocumentTree => (shouldInjectFault(context) ? generateBadValue(context) : { text }));
   return { list: strings };
 }
@@ -215,15 +215,15 @@ function generateBadValue({ random, yaml }: GeneratorContext): DocumentTree {
 }
 
 function pickMaybeInvalid(
-  { random, faults }: GeneratorContext,
+  { random, faultRate }: GeneratorContext,
   valid: string,
   invalid: readonly string[],
 ): string {
-  return random.chance(faults) ? random.pick(invalid) : valid;
+  return random.chance(faultRate) ? random.pick(invalid) : valid;
 }
 
-function shouldInjectFault({ random, faults }: GeneratorContext, factor = 1): boolean {
-  return random.chance(Math.min(0.5, faults * factor));
+function shouldInjectFault({ random, faultRate }: GeneratorContext, factor = 1): boolean {
+  return random.chance(Math.min(0.5, faultRate * factor));
 }
 
 function shuffle<T>(list: T[], random: Random): T[] {
@@ -285,7 +285,7 @@ export function generateRequest(random: Random): AuditAttributes {
   const isResource = random.chance(0.7);
   const user = random.chance(0.05)
     ? undefined
-    : { name: random.pick(sampleValues.users), groups: random.some(sampleValues.groups, 3) };
+    : { name: random.pick(sampleValues.users), groups: random.pickSome(sampleValues.groups, 3) };
   const pickIfResource = (list: readonly string[]) => (isResource ? random.pick(list) : '');
   return {
     user,

@@ -119,14 +119,12 @@ function arbitraryContext(): fc.Arbitrary<OpenContext> {
       ),
   );
   const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 30 });
-  return fc
-    .tuple(target, name)
-    .map(([resolvedTarget, pillarName]) => ({
-      tgt_type: resolvedTarget.tgtType,
-      tgt_id: resolvedTarget.tgtId,
-      pillarenv: resolvedTarget.pillarenv,
-      name: pillarName,
-    }));
+  return fc.tuple(target, name).map(([resolvedTarget, pillarName]) => ({
+    tgt_type: resolvedTarget.tgtType,
+    tgt_id: resolvedTarget.tgtId,
+    pillarenv: resolvedTarget.pillarenv,
+    name: pillarName,
+  }));
 }
 
 function runPython(mode: 'seal' | 'open', message: (index: number) => ValueObject, count = COUNT): string[] {

@@ -60,7 +60,7 @@ process.exitCode = answer.ok ? 0 : 1;`;
   before(async () => {
     cluster = resources.use(await startCluster());
     site = resources.use(await openKubeSite(cluster, 'pillars'));
-    await site.describeAs(SMALL);
+    await site.writeSiteConfig(SMALL);
     await site.run(`mkdir -p hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>/var/lib/colonnade/hook-runner/ran\\n' >hooks.d/pillar-changed/10-note
 chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl apply -k out`);
@@ -68,7 +68,7 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
   after(() => resources.disposeAsync());
 
   test('the kustomization starts, and a subscriber gets an event', async () => {
-    await site.untilReady();
+    await site.waitUntilReady();
     await site.login();
     await site.run('colonnade service create billing');
     // An installation's age comes from its streams, which cannot be listed while an inbox is being created.
@@ -81,32 +81,34 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
       },
       ROLLOUT_WAIT,
     );
-    await site.until("colonnade subscription set billing 'pillar.*'");
+    await site.retryCommand("colonnade subscription set billing 'pillar.*'");
     await site.run(`colonnade service enrol billing --save billing
 printf s3cret | colonnade pillar create first --root --secret; colonnade pillar create second --root --value 2`);
-    const token = await readFile(site.at('billing/token'), 'utf8');
+    const token = await readFile(site.resolvePath('billing/token'), 'utf8');
     ({ key } = await post(token, '/identity/enrol', { secret: 'a'.repeat(64) }));
     assert.equal(await receive(), 'first');
-    await site.until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
-    await site.until(`${HOOK_RUNS} | grep 2`);
+    await site.retryCommand(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
+    await site.retryCommand(`${HOOK_RUNS} | grep 2`);
     assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
   });
 
   test("a client's namespace reaches pillar-api, but not NATS or MongoDB", async () => {
     const connect = (service: string, port: number) =>
       `kubectl -n pillars-ingress exec ingress -- timeout 5 bash -c ': </dev/tcp/${service}.pillars.svc/${port}'`;
-    await site.until(connect('pillar-api', 8080));
-    await site.refused(connect('nats', 4222), /exit code 124/u);
-    await site.refused(connect('mongodb', 27017), /exit code 124/u);
+    await site.retryCommand(connect('pillar-api', 8080));
+    await site.assertRefused(connect('nats', 4222), /exit code 124/u);
+    await site.assertRefused(connect('mongodb', 27017), /exit code 124/u);
   });
 
   test('a backup contains every stream, and the services resume afterward', async () => {
-    await site.refused(
+    await site.assertRefused(
       'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
       /another root key.*current-context/u,
     );
     await site.run('colonnade backup create monday; colonnade backup verify monday');
-    const { streams, created_at } = JSON.parse(await readFile(site.at('monday/backup.json'), 'utf8'));
+    const { streams, created_at } = JSON.parse(
+      await readFile(site.resolvePath('monday/backup.json'), 'utf8'),
+    );
     const streamNames = Object.entries(contracts).flatMap(([name, value]) =>
       name.endsWith('_STREAM') ? [String(value)] : [],
     );
@@ -138,18 +140,21 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       corruptions.map(async ([corruptCommand, message], index) => {
         await site.run(`cp -r monday bad${index}; cd bad${index}; ${corruptCommand}`);
         await recomputeBackupChecksums(site, `bad${index}`);
-        await site.refused(`colonnade backup drill bad${index}`, message);
+        await site.assertRefused(`colonnade backup drill bad${index}`, message);
       }),
     );
-    await site.refused('colonnade backup restore bad1 --verify', /failed the check of the estate/u);
-    await site.refused('colonnade backup drill monday --file other/colonnade.yaml', /not the root key/u);
+    await site.assertRefused('colonnade backup restore bad1 --verify', /failed the check of the estate/u);
+    await site.assertRefused(
+      'colonnade backup drill monday --file other/colonnade.yaml',
+      /not the root key/u,
+    );
     const lastProvenBackupCommand =
       "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-proven-backup}' | base64 -d";
     assert.equal(await site.run(lastProvenBackupCommand), '');
     const { created_at, decrypted } = JSON.parse(await site.run('colonnade backup drill monday --json'));
     assert.equal(decrypted, 2, 'the secret and its version');
     assert.equal(await site.run(lastProvenBackupCommand), created_at);
-    await site.refused('colonnade backup drill bad1', /failed the check of the estate/u);
+    await site.assertRefused('colonnade backup drill bad1', /failed the check of the estate/u);
     assert.equal(await site.run(lastProvenBackupCommand), '', 'the same backup, damaged since');
     await site.run('colonnade backup drill monday');
   });
@@ -163,28 +168,28 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       everyMs: 100,
     });
     await site.run('kill -KILL $(cat pid)');
-    await site.refused('colonnade backup create second', /another backup or restore is running/u);
+    await site.assertRefused('colonnade backup create second', /another backup or restore is running/u);
     await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${HEARTBEAT_FILE}`);
     await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', ROLLOUT_WAIT);
-    await site.refused('colonnade backup verify broken', /not a complete backup/u);
+    await site.assertRefused('colonnade backup verify broken', /not a complete backup/u);
   });
 
   test('a restore into a new namespace brings back secrets, logs, hooks, and the inbox with its position', async () => {
-    await site.refused('colonnade backup restore monday --replace', /has volumes already/u);
+    await site.assertRefused('colonnade backup restore monday --replace', /has volumes already/u);
     const drill = resources.use(await openKubeSite(cluster, 'drill'));
-    await site.run(`cp -a monday secrets '${drill.at('')}'`);
+    await site.run(`cp -a monday secrets '${drill.resolvePath('')}'`);
     await site[Symbol.asyncDispose]();
     site = drill;
-    await site.describeAs(SMALL);
+    await site.writeSiteConfig(SMALL);
     await site.run('colonnade backup restore monday --verify');
     await site.login();
     assert.match(await site.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);
     await site.run('colonnade pillar create third --root --value 3');
     assert.deepEqual([await receive(), await receive()], ['second', 'third']);
-    await site.until(`${HOOK_RUNS} | grep -x 3`);
-    const log = `${await cluster.volumeOf('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
-    await site.until(`grep third ${log}`);
+    await site.retryCommand(`${HOOK_RUNS} | grep -x 3`);
+    const log = `${await cluster.findVolumeDir('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
+    await site.retryCommand(`grep third ${log}`);
     // A restore rotates the log.
     await site.run(`zgrep -q first $(dirname ${log})/audit-*; colonnade audit verify --log ${log}`);
     const report = await runDoctor(site);

@@ -27,7 +27,7 @@ export type Cluster = AsyncDisposable & {
   /** Gives a loaded image a second name. */
   tagImage(image: string, name: string): Promise<void>;
   /** Returns the folder on this machine that holds a claim's volume. */
-  volumeOf(namespace: string, claim: string): Promise<string>;
+  findVolumeDir(namespace: string, claim: string): Promise<string>;
 };
 
 /** Returns the reason that the cluster cannot run here, or false if it can. */
@@ -63,7 +63,7 @@ function createCluster(node: NodeAccess, resources: AsyncDisposableStack): Clust
     },
     tagImage: async (image, name) =>
       void (await sh(`${CTR_IMAGES} tag --force ${toFullImageName(image)} ${toFullImageName(name)}`)),
-    async volumeOf(namespace, claim) {
+    async findVolumeDir(namespace, claim) {
       const volume = await sh(`${KUBECTL} -n ${namespace} get pvc ${claim} -o jsonpath={.spec.volumeName}`);
       return path.join(node.root, VOLUMES_DIR, volume);
     },

@@ -36,7 +36,7 @@ rm forward.log
 ${commands}`;
 
 const waitUntilLeader = (site: KubeSite, pod: string) =>
-  site.until(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |
+  site.retryCommand(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |
 grep '^colonnade_hook_runner_leads.* 1$'`);
 
 /** Starts a replica set in another namespace, and runs mongosh commands in it. */
@@ -44,7 +44,7 @@ async function startOutsideMongodb(site: KubeSite, host: string, commands: reado
   const kubectl = `kubectl -n ${site.namespace}-ingress`;
   await site.run(`${kubectl} run db --image ${SERVER_PROGRAMS.mongodb.image} --port 27017 --command -- mongod --replSet rs0 --bind_ip_all --dbpath /tmp --oplogSize 64
 ${kubectl} expose pod db --cluster-ip None`);
-  await site.until(`${kubectl} logs db | grep 'Waiting for connections'`);
+  await site.retryCommand(`${kubectl} logs db | grep 'Waiting for connections'`);
   const script = `const { MongoClient } = require('${checkout}/packages/deploy/node_modules/mongodb');
 const client = new MongoClient('mongodb://127.0.0.1/?directConnection=true');
 const db = { getSiblingDB: (name) => ({ runCommand: (command) => client.db(name).command(command) }) };
@@ -57,7 +57,7 @@ const passwordPrompt = () => 'given';
   ${commands.map((command) => `await ${command};`).join('\n')}
   await client.close();
 })();`;
-  await site.until(
+  await site.retryCommand(
     withForward(`${kubectl} port-forward db 27017`, `'${process.execPath}' <<'END'\n${script}\nEND`),
   );
 }
@@ -73,7 +73,7 @@ describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_00
   after(() => resources.disposeAsync());
 
   test('serves a pillar without a crash, under a quota on limits', async (t) => {
-    await site.describeAs({
+    await site.writeSiteConfig({
       ...buildSmallConfig(site),
       tls_rotator: { source_namespaces: [site.namespace] },
     });
@@ -95,12 +95,12 @@ colonnade deploy master salt-east`);
 
   test('recovers after its servers get new addresses', async () => {
     await site.run('kubectl delete pod mongodb-0 nats-0 redis-0');
-    await site.untilReady();
+    await site.waitUntilReady();
     await waitForPillar(site);
   });
 
   test('passes doctor', async () => {
-    await site.until(`kubectl delete job look --ignore-not-found; kubectl create job look --from=cronjob/doctor
+    await site.retryCommand(`kubectl delete job look --ignore-not-found; kubectl create job look --from=cronjob/doctor
 kubectl wait job/look --for=jsonpath={.status.conditions[0].status}=True --timeout=5m
 kubectl logs job/look >&2; kubectl wait job/look --for=condition=Complete`);
   });
@@ -122,26 +122,27 @@ spec:
 END`);
     const forward = await quoteManual(site, /^kubectl -n colonnade port-forward [^&]*/gmu);
     const variables = await quoteManual(site, /^export COLONNADE_NATS_.*/gmu);
-    const tls = (args: string) => site.until(withForward(forward, `${variables}\ncolonnade tls ${args}`));
+    const tls = (args: string) =>
+      site.retryCommand(withForward(forward, `${variables}\ncolonnade tls ${args}`));
     // A paused object's plan is blocked, which has its own exit code.
     assert.match(await tls('plan common-tls || [ $? = 8 ]'), /small-ingress/u);
     await site.run(`kubectl patch ingresstls common-tls --type merge -p '{"spec": {"paused": false}}'`);
-    await site.until('kubectl -n small-ingress get secret ingress-tls');
+    await site.retryCommand('kubectl -n small-ingress get secret ingress-tls');
     assert.match(await tls('status common-tls'), /^Ready +True/mu);
-    await site.until('kubectl -n default get events | grep ingresstls/common-tls');
+    await site.retryCommand('kubectl -n default get events | grep ingresstls/common-tls');
     await site.run('kubectl delete ingresstls common-tls');
   });
 
   test('scales up, and the extra crypto-kms keeps no keys on its volume', async () => {
     await site.run(`kubectl scale ${SCALABLE} --replicas=2`);
-    await site.untilReady();
+    await site.waitUntilReady();
     await waitForPillar(site);
     await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS}`);
   });
 
   test('an extra audit-sink says why it does not run, and blocks no eviction', async () => {
     await site.run('kubectl scale statefulset/audit-sink --replicas=2');
-    await site.until('kubectl describe pod audit-sink-1 | grep "a log has only one writer"');
+    await site.retryCommand('kubectl describe pod audit-sink-1 | grep "a log has only one writer"');
     for (const pod of ['audit-sink-0', 'audit-sink-1']) await site.evict(pod, '?dryRun=All');
     await site.run('kubectl scale statefulset/audit-sink --replicas=1');
   });
@@ -164,11 +165,11 @@ END`);
     await site.run(`kubectl scale statefulset/crypto-kms --replicas=0
 kubectl wait --for=delete pod/crypto-kms-0 --timeout=5m
 kubectl scale ${SCALABLE} --replicas=1`);
-    await site.untilReady();
+    await site.waitUntilReady();
     assert.equal(await readClaim(), claim);
     await waitUntilLeader(site, 'hook-runner-0');
     await waitForPillar(site);
-    await site.until('colonnade health');
+    await site.retryCommand('colonnade health');
   });
 
   test('autoscalers add a pod beside a busy one, and remove it afterward', {
@@ -176,8 +177,8 @@ kubectl scale ${SCALABLE} --replicas=1`);
   }, async (t) => {
     await using _metrics = await startMetricsServer(cluster);
     const waitForReplicas = (workload: string, count: string) =>
-      site.until(`kubectl get ${workload} -o jsonpath={.spec.replicas} | grep -x '${count}'`);
-    await site.until('kubectl wait --for=condition=ScalingActive hpa --all');
+      site.retryCommand(`kubectl get ${workload} -o jsonpath={.spec.replicas} | grep -x '${count}'`);
+    await site.retryCommand('kubectl wait --for=condition=ScalingActive hpa --all');
     await runWithSaltTraffic(site, t, async () => {
       for (const workload of AUTOSCALED) {
         await waitForReplicas(workload, '1');
@@ -189,7 +190,7 @@ kubectl scale ${SCALABLE} --replicas=1`);
         );
         await waitForReplicas(workload, '[23]');
         await site.run(`kubectl exec ${pod} -- rm ${flag}`);
-        await site.untilReady();
+        await site.waitUntilReady();
       }
       // By default, Kubernetes waits five minutes before it removes a pod.
       const fastScaleDownPatch = JSON.stringify({
@@ -203,13 +204,13 @@ kubectl scale ${SCALABLE} --replicas=1`);
   test('moves to an outside MongoDB through a restore, but not in place', async () => {
     const host = 'db.moved-ingress.svc.cluster.local';
     const mongodb = `mongodb://${host}/estate?replicaSet=rs0`;
-    await site.describeAs({ ...buildSmallConfig(site), mongodb });
+    await site.writeSiteConfig({ ...buildSmallConfig(site), mongodb });
     assert.match((await site.attempt('colonnade deploy files out')).stderr, /into a new namespace/u);
     await site.run('kubectl delete deployments,statefulsets --all --wait=false');
 
     await using moved = await openKubeSite(cluster, 'moved');
-    await moved.describeAs({ ...buildSmallConfig(moved), mongodb });
-    await moved.run(`cp -a '${site.at('secrets')}' '${site.at('saved')}' .
+    await moved.writeSiteConfig({ ...buildSmallConfig(moved), mongodb });
+    await moved.run(`cp -a '${site.resolvePath('secrets')}' '${site.resolvePath('saved')}' .
 rm secrets/mongodb-admin secrets/mongodb-pillar-*
 kubectl create quota limits --hard limits.memory=100Gi`);
     const { stderr } = await moved.attempt('colonnade backup restore saved');

@@ -24,13 +24,13 @@ async function applyWrongFiles(site: KubeSite, pod: string): Promise<void> {
   );
   assert.match(output, /new installation/u);
   await site.run('kubectl apply -k clone/out');
-  await site.until(`kubectl logs ${pod} | grep 'another installation'`);
+  await site.retryCommand(`kubectl logs ${pod} | grep 'another installation'`);
   assert.notEqual(await countCopies(site, 'secrets/root-key'), 0);
 }
 
 /** Loads this checkout's image with a higher version number, and returns its tag. */
 async function loadNextRelease(cluster: Cluster, site: KubeSite): Promise<string> {
-  const build = await buildColonnadeImage(checkout, await mkdtemp(site.at('next-')));
+  const build = await buildColonnadeImage(checkout, await mkdtemp(site.resolvePath('next-')));
   await runShellIn(
     build.release,
     `sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/g' package.json lib/*.js; rm -f lib/*.compiled`,
@@ -53,15 +53,15 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
     await site.install(small);
 
     await t.test('provisions again on going back to an earlier configuration', async () => {
-      await site.describeAs({ ...small, instances: { 'pillar-merger': 3 } });
+      await site.writeSiteConfig({ ...small, instances: { 'pillar-merger': 3 } });
       // Leave the mergers as they are, so that `health` misses two of them.
       await site.run(
         'colonnade deploy files out; kubectl apply -f out/secrets.yaml -f out/gitops/provision.yaml',
       );
-      await site.until("colonnade health | grep 'of its 3'");
-      await site.describeAs(small);
+      await site.retryCommand("colonnade health | grep 'of its 3'");
+      await site.writeSiteConfig(small);
       await site.apply();
-      await site.until(
+      await site.retryCommand(
         "colonnade health >health || true; grep pillar-merger health && ! grep 'of its 3' health",
       );
     });
@@ -71,7 +71,7 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
       await site.run(`git init -q; git add out; git checkout-index --all --prefix=synced/
 echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomization.yaml
 kubectl apply -k synced`);
-      await site.untilReady();
+      await site.waitUntilReady();
       const timestamps: string[] = [];
       for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
         const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
@@ -86,7 +86,7 @@ kubectl apply -k synced`);
 
     await t.test('recovers from the wrong files, and from a volume that fsGroup has opened', async () => {
       await applyWrongFiles(site, 'mongodb-0');
-      await runShellIn(await cluster.volumeOf(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
+      await runShellIn(await cluster.findVolumeDir(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
       await site.apply();
       await waitForPillar(site);
     });
@@ -106,18 +106,19 @@ colonnade deploy files out 2>&1`);
 
   test('an installation of the last release survives the wrong files', async () => {
     await using site = await openKubeSite(cluster, 'wrong-files', LAST_RELEASE);
-    await site.describeAs();
+    await site.writeSiteConfig();
     await site.apply();
     await site.login();
-    await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
-    const waitUntilDecrypted = () => site.until(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
+    await site.retryCommand(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+    const waitUntilDecrypted = () =>
+      site.retryCommand(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
     await site.useRelease();
-    await site.describeAs();
+    await site.writeSiteConfig();
     await applyWrongFiles(site, 'mongodb-2');
     await waitUntilDecrypted();
     // Without their majorities, the rollouts must still get past the first pod.
     await site.run('kubectl delete pod mongodb-1 nats-1');
-    await site.until("kubectl logs mongodb-1 | grep 'another installation'");
+    await site.retryCommand("kubectl logs mongodb-1 | grep 'another installation'");
     await site.apply();
     await waitUntilDecrypted();
   });

@@ -45,15 +45,19 @@ spec:
  * Serves a namespace's pillar-api as https://pillars.example, from the new namespace `NAMESPACE-ingress`. The CA's
  * certificate goes to `ingress/ca.crt` in the operator's folder.
  */
-export async function startIngress({ at, run }: Operator, namespace: string, address: string): Promise<void> {
+export async function startIngress(
+  { resolvePath, run }: Operator,
+  namespace: string,
+  address: string,
+): Promise<void> {
   const ingressNamespace = `${namespace}-ingress`;
   await run(
     `mkdir ingress; kubectl create namespace ${ingressNamespace}; kubectl label namespace ${ingressNamespace} colonnade/client=true`,
   );
-  const authority = await createTestAuthority(at('ingress'), 'ca');
+  const authority = await createTestAuthority(resolvePath('ingress'), 'ca');
   const { certFile, keyFile } = await authority.issue('site', ['DNS:pillars.example']);
-  await writeFile(at('ingress/haproxy.cfg'), renderHaproxyConfig(namespace));
-  await writeFile(at('ingress/all.yaml'), renderManifests(address));
+  await writeFile(resolvePath('ingress/haproxy.cfg'), renderHaproxyConfig(namespace));
+  await writeFile(resolvePath('ingress/all.yaml'), renderManifests(address));
   await run(`cd ingress; cat '${certFile}' '${keyFile}' >site.pem
 kubectl -n ${ingressNamespace} create secret generic ingress --from-file haproxy.cfg --from-file site.pem
 kubectl -n ${ingressNamespace} wait --for=create --timeout=2m serviceaccount/default

@@ -15,13 +15,13 @@ const WITH_PRIVATE_DNS =
 
 export type OutsideMachine = AsyncDisposable & {
   /** The words that run a command on the machine. */
-  enter: readonly string[];
+  commandPrefix: readonly string[];
   /** A public address for Services. The machine knows it as pillars.example, bridge.example and exchange.example. */
   address: string;
   /** The machine's own address, as a CIDR range. */
   range: string;
   /** The machine's second address, which is not in `range`. */
-  stranger: string;
+  unlistedAddress: string;
   /** Gives the machine a route to the pods, and the cluster's name server. */
   joinPodNetwork(): Promise<void>;
 };
@@ -83,10 +83,10 @@ export async function startOutsideMachine(dir: string, node: string): Promise<Ou
   await writeFile(path.join(etc, 'resolv.conf'), '');
   const resources = setup.move();
   return {
-    enter: ['ip', 'netns', 'exec', namespace, 'sh', '-ec', WITH_PRIVATE_DNS, etc],
+    commandPrefix: ['ip', 'netns', 'exec', namespace, 'sh', '-ec', WITH_PRIVATE_DNS, etc],
     address,
     range: `${subnet}.2/32`,
-    stranger: `${subnet}.3`,
+    unlistedAddress: `${subnet}.3`,
     async joinPodNetwork() {
       await configure(namespace, `route replace ${POD_RANGE} via ${subnet}.1`);
       await writeFile(path.join(etc, 'resolv.conf'), `nameserver ${NODE_ADDRESS}\nsearch cluster.local\n`);

@@ -49,7 +49,7 @@ describe('Salt outside a Kubernetes cluster', {
 
   /** The part's primary if it has one, or else its first pod. */
   const choosePod = (part: string): Promise<string> =>
-    site.until(
+    site.retryCommand(
       `for pod in $(${listPods(part, 'name')}); do if ${IS_PRIMARY[part] ?? 'true'}; then printf $pod; exit; fi; done; false`,
     );
 
@@ -72,8 +72,8 @@ describe('Salt outside a Kubernetes cluster', {
   after(() => resources.disposeAsync());
 
   test('the exchange admits only the allowed range', async () => {
-    await site.until(greetExchange());
-    assert.notEqual((await site.attempt(greetExchange(site.stranger))).code, 0);
+    await site.retryCommand(greetExchange());
+    assert.notEqual((await site.attempt(greetExchange(site.unlistedAddress))).code, 0);
   });
 
   test('adding a master restarts no Redis', async (t) => {
@@ -81,7 +81,7 @@ describe('Salt outside a Kubernetes cluster', {
     await runWithSaltTraffic(site, t, async () => {
       await site.run('colonnade deploy master salt-west');
       await site.apply();
-      await site.until(
+      await site.retryCommand(
         `for pod in 0 1 2; do kubectl exec redis-$pod -- grep -q salt-west /etc/colonnade/redis/users.acl; done`,
       );
     });
@@ -106,10 +106,10 @@ describe('Salt outside a Kubernetes cluster', {
       await site.run(
         `colonnade deploy files out $(cd secrets; printf ' --renew %s' *.svc.crt) && kubectl apply -k out`,
       );
-      await site.untilReady();
+      await site.waitUntilReady();
     });
     assert.notEqual(await site.run(listPods('redis', 'uid')), earlier);
-    await site.until(greetExchange());
+    await site.retryCommand(greetExchange());
   });
 
   test('a rolling restart of the gateway, the mergers and crypto-kms', async (t) => {
@@ -117,8 +117,8 @@ describe('Salt outside a Kubernetes cluster', {
       await site.run(
         'kubectl rollout restart deployment/gateway deployment/pillar-merger statefulset/crypto-kms',
       );
-      await site.untilReady();
-      await site.until('! kubectl get pods | grep Terminating');
+      await site.waitUntilReady();
+      await site.retryCommand('! kubectl get pods | grep Terminating');
     });
   });
 
@@ -126,14 +126,14 @@ describe('Salt outside a Kubernetes cluster', {
     const pods = await Promise.all(CRITICAL_PATH_PARTS.map(choosePod));
     await runWithSaltTraffic(site, t, async () => {
       for (const pod of pods) await site.evict(pod);
-      await site.until('! kubectl get pods | grep Terminating');
-      await site.untilReady();
+      await site.retryCommand('! kubectl get pods | grep Terminating');
+      await site.waitUntilReady();
     });
   });
 
   test('an upgrade to another image', async (t) => {
     await cluster.tagImage(site.image, 'colonnade:routine');
-    await site.describeAs({ ...buildConfig(), image: 'colonnade:routine' });
+    await site.writeSiteConfig({ ...buildConfig(), image: 'colonnade:routine' });
     await runWithSaltTraffic(site, t, site.apply);
   });
 
@@ -144,9 +144,9 @@ describe('Salt outside a Kubernetes cluster', {
     });
   }
 
-  test('every killed pod rejoins', () => site.untilReady());
+  test('every killed pod rejoins', () => site.waitUntilReady());
 
   test('deleting all pods at once', async (t) => {
-    await runWithSaltTraffic(site, t, () => site.run('kubectl delete pods --all').then(site.untilReady));
+    await runWithSaltTraffic(site, t, () => site.run('kubectl delete pods --all').then(site.waitUntilReady));
   });
 });

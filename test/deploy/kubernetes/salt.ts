@@ -11,7 +11,7 @@ import { type KubeSite, PASSWORD } from './site.ts';
 const STEADY_STREAK = 5;
 
 /** `outageSeconds` is the longest time from a request that failed to the next good answer. */
-type OutageStats = { asked: number; failed: number; outageSeconds: number };
+type OutageStats = { requested: number; failed: number; outageSeconds: number };
 
 const startSalt = (site: KubeSite, master?: string) =>
   startSaltRequests(site, master, { module_dirs: [path.join(site.release, 'infra/salt/colonnade_salt')] });
@@ -20,7 +20,7 @@ const startSalt = (site: KubeSite, master?: string) =>
 export async function requestPasswordInSalt(site: KubeSite, master?: string): Promise<SaltRequestResult> {
   const salt = await startSalt(site, master);
   await salt.stop();
-  return salt.answers.at(-1) ?? assert.fail('Salt gave no answer');
+  return salt.results.at(-1) ?? assert.fail('Salt gave no answer');
 }
 
 /** Runs `work` while Salt requests the secret every second. Salt must be steady before and after it. */
@@ -29,7 +29,7 @@ export async function runWithSaltTraffic(
   t: Pick<TestContext, 'diagnostic'>,
   work: () => Promise<unknown>,
 ): Promise<OutageStats> {
-  const { answers: results, stop } = await startSalt(site);
+  const { results, stop } = await startSalt(site);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(stop);
   await waitUntilSteady(results);
@@ -61,16 +61,16 @@ function computeOutageStats(results: readonly SaltRequestResult[]): OutageStats 
     return (recovery?.atMs ?? atMs) - askedMs;
   });
   return {
-    asked: results.length,
+    requested: results.length,
     failed: failures.length,
     outageSeconds: Math.ceil(Math.max(0, ...outagesMs) / 1000),
   };
 }
 
 function summarize(results: readonly SaltRequestResult[]): string[] {
-  const { asked, failed, outageSeconds } = computeOutageStats(results);
+  const { requested, failed, outageSeconds } = computeOutageStats(results);
   return [
-    `${failed} of Salt's ${asked} requests failed, and the longest outage was ${outageSeconds} s`,
+    `${failed} of Salt's ${requested} requests failed, and the longest outage was ${outageSeconds} s`,
     ...results
       .filter(({ password }) => password === null)
       .map(({ askedMs, errors }) => `${new Date(askedMs).toISOString()} ${errors}`),

@@ -22,21 +22,21 @@ type Version = { image: string; release: string };
 
 export type KubeSite = Operator &
   Version &
-  Pick<OutsideMachine, 'address' | 'range' | 'stranger'> & {
+  Pick<OutsideMachine, 'address' | 'range' | 'unlistedAddress'> & {
     /** This is also kubectl's default namespace. */
     namespace: string;
     url: string;
     /** Switches the CLI, the Salt module and `image` to a released commit, or else back to the checkout. */
     useRelease(commit?: string): Promise<void>;
     /** Writes colonnade.yaml. */
-    describeAs(overrides?: object): Promise<void>;
+    writeSiteConfig(overrides?: object): Promise<void>;
     /** Writes and applies the manifests, and waits for the rollouts. */
     apply(): Promise<void>;
-    untilReady(): Promise<void>;
+    waitUntilReady(): Promise<void>;
     /** Evicts a pod as a drain would, and fails if its budget forbids that. */
     evict(pod: string, query?: string): Promise<void>;
     /** Repeats a command until it succeeds, and returns its output. */
-    until(line: string): Promise<string>;
+    retryCommand(line: string): Promise<string>;
     login(): Promise<void>;
     /** Installs, logs in, stores `PASSWORD` and adds the master `salt-east`, whose user may reach Redis a little later. */
     install(overrides?: object): Promise<void>;
@@ -48,8 +48,8 @@ export type KubeSite = Operator &
 export async function openKubeSite(cluster: Cluster, namespace: string, commit?: string): Promise<KubeSite> {
   await using setup = new AsyncDisposableStack();
   const machine = setup.use(await cluster.addOutsideMachine());
-  const { address, range, stranger } = machine;
-  const operator = setup.use(await createOperator(machine.enter));
+  const { address, range, unlistedAddress } = machine;
+  const operator = setup.use(await createOperator(machine.commandPrefix));
   const version = await loadVersion(cluster, operator, commit);
   await createNamespace(cluster, operator, namespace, address);
   setup.defer(() => deleteNamespace(operator, namespace));
@@ -61,28 +61,29 @@ export async function openKubeSite(cluster: Cluster, namespace: string, commit?:
     namespace,
     address,
     range,
-    stranger,
+    unlistedAddress,
     url: 'https://pillars.example',
     useRelease: async (otherCommit) =>
       void Object.assign(site, await loadVersion(cluster, operator, otherCommit)),
-    describeAs: (overrides) =>
-      site.describe({
+    writeSiteConfig: (overrides) =>
+      site.writeConfig({
         kubernetes: namespace,
         image: site.image,
         url: site.url,
         streams: STREAMS,
         ...overrides,
       }),
-    apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.untilReady),
-    untilReady: () => waitUntilRolledOut(operator),
+    apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.waitUntilReady),
+    waitUntilReady: () => waitUntilRolledOut(operator),
     async evict(name, query = '') {
       const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
       const url = `/api/v1/namespaces/${site.namespace}/pods/${name}/eviction${query}`;
       await site.run(`echo '${eviction}' | kubectl create -f - --raw '${url}'`);
     },
-    until: async (line) =>
+    retryCommand: async (line) =>
       (await waitFor(line, async () => ({ out: await site.run(line) }), ROLLOUT_WAIT)).out,
-    login: async () => void (await site.until(`colonnade login --url ${site.url} <secrets/admin-token`)),
+    login: async () =>
+      void (await site.retryCommand(`colonnade login --url ${site.url} <secrets/admin-token`)),
     install: (overrides) => install(site, overrides),
     reachPods: () => reachPods(operator, machine),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
@@ -90,12 +91,12 @@ export async function openKubeSite(cluster: Cluster, namespace: string, commit?:
   return site;
 }
 
-async function loadVersion(cluster: Cluster, { at }: Operator, commit?: string): Promise<Version> {
+async function loadVersion(cluster: Cluster, { resolvePath }: Operator, commit?: string): Promise<Version> {
   const sources = commit === undefined ? checkout : await installRelease(commit);
-  const build = await buildColonnadeImage(sources, await mkdtemp(at('image-')));
+  const build = await buildColonnadeImage(sources, await mkdtemp(resolvePath('image-')));
   await cluster.loadImage(build);
   await writeFile(
-    at('colonnade.cjs'),
+    resolvePath('colonnade.cjs'),
     `require(${JSON.stringify(path.join(build.release, 'lib/colonnade.cjs'))});\n`,
   );
   return { image: build.name, release: build.release };
@@ -103,14 +104,14 @@ async function loadVersion(cluster: Cluster, { at }: Operator, commit?: string):
 
 async function createNamespace(
   cluster: Cluster,
-  { at, run }: Operator,
+  { resolvePath, run }: Operator,
   name: string,
   address: string,
 ): Promise<void> {
   const kubectl = await installFromConda('kubectl');
   await writeFile(
-    at('cli.env'),
-    `export PATH='${kubectl}':$PATH NODE_EXTRA_CA_CERTS='${at('ingress/ca.crt')}'\n`,
+    resolvePath('cli.env'),
+    `export PATH='${kubectl}':$PATH NODE_EXTRA_CA_CERTS='${resolvePath('ingress/ca.crt')}'\n`,
   );
   await run(`install -D -m 600 '${cluster.kubeconfig}' .kube/config
 kubectl config set-context --current --namespace ${name}
@@ -127,10 +128,10 @@ async function deleteNamespace({ run }: Operator, name: string): Promise<void> {
 }
 
 async function install(site: KubeSite, overrides?: object): Promise<void> {
-  await site.describeAs(overrides);
+  await site.writeSiteConfig(overrides);
   await site.apply();
   await site.login();
-  await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+  await site.retryCommand(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
   await site.run('colonnade deploy master salt-east');
   await site.apply();
 }

@@ -22,9 +22,9 @@ async function readExample(page: string, heading: string): Promise<string> {
   return text.split(`## ${heading}\n`)[1]?.split(/^```.*\n/mu)[1] ?? assert.fail(`no example in ${page}`);
 }
 
-async function writeOverlay({ at }: KubeSite, text: string): Promise<void> {
-  await mkdir(at('overlay'));
-  await writeFile(at('overlay/kustomization.yaml'), text);
+async function writeOverlay({ resolvePath }: KubeSite, text: string): Promise<void> {
+  await mkdir(resolvePath('overlay'));
+  await writeFile(resolvePath('overlay/kustomization.yaml'), text);
 }
 
 describe('an installation of 0.5.0 in Kubernetes', {
@@ -42,14 +42,14 @@ describe('an installation of 0.5.0 in Kubernetes', {
     overlay = await readExample('reference/deploy.md', 'A Kustomize overlay');
     // The upgrade script bypasses the overlay, so it never worked with the last patch, which sets an immutable field.
     await writeOverlay(site, overlay.slice(0, overlay.indexOf('  # Choose the storage class')));
-    await site.describeAs({ exchange: true });
+    await site.writeSiteConfig({ exchange: true });
     await site.run(`kubectl label nodes --all pool=colonnade; ${APPLY_OVERLAY}`);
-    await site.untilReady();
+    await site.waitUntilReady();
     await site.login();
     await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret
 colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVERLAY}`);
-    await site.until("colonnade subscription set billing 'pillar.*'");
-    await site.untilReady();
+    await site.retryCommand("colonnade subscription set billing 'pillar.*'");
+    await site.waitUntilReady();
     await site.reachPods();
   });
   after(() => resources.disposeAsync());
@@ -58,9 +58,9 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     const volumes = await site.run(VOLUMES);
     await runWithSaltTraffic(site, t, async () => {
       await site.useRelease();
-      await site.describeAs({ exchange: true });
+      await site.writeSiteConfig({ exchange: true });
       await site.run(await readExample('operate/upgrade.md', 'In Kubernetes'));
-      await site.untilReady();
+      await site.waitUntilReady();
     });
     const images = await site.run("kubectl get deployments,statefulsets -o 'jsonpath={..image}'");
     assert.deepEqual(new Set(images.match(/colonnade:\S+/gu)), new Set([site.image]));
@@ -71,26 +71,26 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
   test("that release's overlay still applies", async (t) => {
     // That release's manual asks for this, because a Job cannot change.
     await site.run('kubectl delete jobs --all');
-    await runWithSaltTraffic(site, t, () => site.run(APPLY_OVERLAY).then(site.untilReady));
+    await runWithSaltTraffic(site, t, () => site.run(APPLY_OVERLAY).then(site.waitUntilReady));
     const settings =
       "kubectl get deployment pillar-merger -o 'jsonpath={..nodeSelector.pool} {..limits.memory}'";
     assert.equal(await site.run(settings), 'colonnade 2Gi');
-    await site.until('colonnade health');
+    await site.retryCommand('colonnade health');
   });
 
   test('its backup restores into a new namespace, with the secret, both audit logs and every copy of a stream', async (t) => {
     await runWithSaltTraffic(site, t, () => site.run('colonnade backup create monday'));
     const moved = resources.use(await openKubeSite(cluster, 'restored'));
-    await site.run(`cp -a monday secrets '${moved.at('')}'`);
+    await site.run(`cp -a monday secrets '${moved.resolvePath('')}'`);
     await site[Symbol.asyncDispose]();
-    await moved.describeAs({
+    await moved.writeSiteConfig({
       exchange: true,
       outside: { bridge: { address: 'bridge.example', allow: [moved.range] } },
     });
     // Without StatefulSets in the way, the whole overlay is accepted.
     await writeOverlay(moved, overlay);
     await moved.run(`${APPLY_OVERLAY} --dry-run=server; colonnade backup restore monday --verify`);
-    await moved.untilReady();
+    await moved.waitUntilReady();
     await moved.login();
     await moved.run('colonnade deploy master salt-east');
     await waitFor(
@@ -99,7 +99,7 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
       ROLLOUT_WAIT,
     );
     for (const pod of [0, 1]) {
-      const dir = `${await cluster.volumeOf('restored', `state-audit-sink-${pod}`)}/audit-sink`;
+      const dir = `${await cluster.findVolumeDir('restored', `state-audit-sink-${pod}`)}/audit-sink`;
       // A restore rotates the log.
       await moved.run(`zgrep -q billing ${dir}/audit-*; colonnade audit verify --log ${dir}/audit.log`);
     }

@@ -31,7 +31,7 @@ export async function checkRun(
     outages: checkHealth(history),
   };
   report(`checked ${checked.versions} versions and ${checked.events} events; checking the audit log`);
-  checked.records = await checkAuditLog(history, system.witness, system.auditLog);
+  checked.records = await checkAuditLog(history, system.observer, system.auditLog);
   report(`checked ${checked.records} records; checking linearizability`);
   checked.registers = await checkLinearizability(history, truth);
   checked.files = await checkLeaks(history, system.folders, canary);
@@ -65,7 +65,7 @@ async function readEventsUpTo(
 ): Promise<StreamedEvent[]> {
   let events: StreamedEvent[] = [];
   const isComplete = async () => {
-    events = await readEvents(system.witness);
+    events = await readEvents(system.observer);
     return (events.at(-1)?.tick ?? 0) >= lastTick;
   };
   await waitFor('the last event', isComplete, { limitMs: RELAY_TIMEOUT_MS, everyMs: 250 }).catch(
@@ -85,9 +85,9 @@ export async function checkLeaks(
 ): Promise<number> {
   let total = 0;
   for (const folder of folders) {
-    const { files, traces } = await scanFolderForSecrets(folder, [canary]);
+    const { files, leaks } = await scanFolderForSecrets(folder, [canary]);
     total += files;
-    for (const trace of traces) recordViolation(history, 'leak', trace);
+    for (const trace of leaks) recordViolation(history, 'leak', trace);
   }
   return total;
 }

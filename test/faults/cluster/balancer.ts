@@ -3,7 +3,7 @@ import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
 
 export type Balancer = Pick<ApiClient, 'send'> & {
   /** Drains one process, runs `work`, and then puts the process back into rotation. */
-  without(id: string, work: () => Promise<void>): Promise<void>;
+  withDrained(id: string, work: () => Promise<void>): Promise<void>;
 };
 
 /** Distributes requests round-robin across pillar-api processes, like a load balancer. It never retries. */
@@ -23,7 +23,7 @@ export function createBalancer(
       inFlight.add(response);
       return response.finally(() => inFlight.delete(response));
     },
-    async without(id, work) {
+    async withDrained(id, work) {
       drainedId = id;
       if (clients.has(id)) await Promise.allSettled(inFlight);
       await work();

@@ -76,12 +76,12 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<SystemU
     links,
     leaders,
     obstacles: new Map(),
-    handicaps: degradations,
-    bystanders: [await createPublisher(directApi)],
+    degradations,
+    backgroundClients: [await createPublisher(directApi)],
     healthApis: [...replicas.values()]
       .filter(({ name }) => name === 'pillar-api')
       .map(({ url }) => createApiClient(url, secrets.adminToken, { timeoutMs: HTTP_TIMEOUT_MS })),
-    witness: observer,
+    observer,
     directApi,
     services: [...replicas.values()],
     targets: {
@@ -89,7 +89,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<SystemU
       links: [...links.keys()],
       lockable: [],
       groups: [...leaders.keys()],
-      handicaps: degradations.map(({ kind, target }) => ({ kind, target })),
+      degradations: degradations.map(({ kind, target }) => ({ kind, target })),
     },
     api: createBalancer(clients, unhealthyIds),
     addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
@@ -162,5 +162,13 @@ async function addMaster(api: ApiClient, redis: RedisWithSentinels, id: string) 
   const { redisUser: username, redisPassword: password, master, token } = credentials;
   const sentinels = redis.sentinels.map(({ host, port }) => ({ host, port }));
   const through = { sentinels, name: redis.name, sentinelPassword: redis.password };
-  return connectBridge({ host: '127.0.0.1', port: 0, username, password, master, token, through });
+  return connectBridge({
+    host: '127.0.0.1',
+    port: 0,
+    username,
+    password,
+    master,
+    token,
+    sentinelOptions: through,
+  });
 }

@@ -9,7 +9,7 @@ import type { FaultChoice } from '../schedule.ts';
 export type Degradation = FaultChoice & {
   begin(): unknown;
   /** Resolves once every affected process has stopped taking work. */
-  untilAvoided(): Promise<unknown>;
+  waitUntilAvoided(): Promise<unknown>;
   end(): unknown;
 };
 
@@ -28,11 +28,14 @@ export function listDegradations({ host, replicas, disks, isAvoided }: Deps): De
     Promise.all(ids.map((id) => waitUntilOutOfService(replicas.get(id) as ServiceProcess)));
   const waitUntilApiAvoided = () =>
     waitFor('the balancer to avoid pillar-api', () => isAvoided('pillar-api-2'), { limitMs: 60_000 });
-  const createPartition = (target: string, waitUntilAvoided: Degradation['untilAvoided']): Degradation => ({
+  const createPartition = (
+    target: string,
+    waitUntilAvoided: Degradation['waitUntilAvoided'],
+  ): Degradation => ({
     kind: 'partition',
     target,
     begin: () => host.linksTo(target).map((link) => link.stall()),
-    untilAvoided: waitUntilAvoided,
+    waitUntilAvoided,
     end: () => host.linksTo(target).map((link) => link.heal()),
   });
   return [
@@ -40,7 +43,7 @@ export function listDegradations({ host, replicas, disks, isAvoided }: Deps): De
       kind: 'skew',
       target: 'clock',
       begin: () => host.setClockAhead(360_000),
-      untilAvoided: () =>
+      waitUntilAvoided: () =>
         waitUntilDown('crypto-kms-2', 'pillar-api-2', 'pillar-merger-2', 'hook-runner-2').then(
           waitUntilApiAvoided,
         ),
@@ -55,7 +58,7 @@ export function listDegradations({ host, replicas, disks, isAvoided }: Deps): De
         kind: 'fill',
         target: id,
         begin: () => fillDisk(path.join(disk, 'filler')),
-        untilAvoided: () => waitUntilDown(id),
+        waitUntilAvoided: () => waitUntilDown(id),
         end: () => rm(path.join(disk, 'filler')),
       }),
     ),

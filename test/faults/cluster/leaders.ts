@@ -14,7 +14,7 @@ export async function findNatsLeader(
   const urls = nats.servers.filter((server) => server !== excludedServer).map(({ url }) => url);
   const observer = await connectNatsObserver(urls.join(','));
   const { cluster } = await readStreamInfo(observer, AUDIT_STREAM).finally(() => observer.close());
-  return cluster?.leader ? nats.named(cluster.leader) : undefined;
+  return cluster?.leader ? nats.getServer(cluster.leader) : undefined;
 }
 
 /** Finds the Redis server that all Sentinels agree is the primary. */

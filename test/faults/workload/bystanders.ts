@@ -74,10 +74,10 @@ export async function startAuditReceiver(
 ): Promise<BackgroundClient & Obstacle & { url: string }> {
   let isRejecting = false;
   let receivedMs = performance.now();
-  const { url, taken } = owner.use(
+  const { url, accepted } = owner.use(
     await startFakeWebhook((_ids, response) => {
       // The records are not needed, and a long run has very many.
-      taken.length = 0;
+      accepted.length = 0;
       if (isRejecting) response.writeHead(400).end();
       else receivedMs = performance.now();
     }),

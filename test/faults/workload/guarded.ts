@@ -52,7 +52,7 @@ export async function createGuardedMinion(
           os: { name },
         });
       os.sent = name;
-      const reply = await bridge.ask({ minionId: MINION, pillarenv: 'auto', ttlMs: 2000 });
+      const reply = await bridge.requestPillar({ minionId: MINION, pillarenv: 'auto', ttlMs: 2000 });
       return reply.ok && (reply.pillar as ValueObject).release === release;
     },
     veto: {

@@ -12,7 +12,7 @@ import {
 
 /** The outcome of a request: applied, definitely not applied, or unknown. */
 export type SendResult = { call: number; return: number; auditId: string } & (
-  | { outcome: 'ok'; answer: ApiClientResponse }
+  | { outcome: 'ok'; response: ApiClientResponse }
   | { outcome: 'refused'; status: number; code: string; isHeld: boolean }
   | { outcome: 'unknown' }
 );
@@ -60,7 +60,7 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: RunHistory, 
       incrementCount(history.refusals, 'http: no answer');
       return { ...times, outcome: 'unknown' };
     }
-    if (response.status < 300) return { ...times, outcome: 'ok', answer: response };
+    if (response.status < 300) return { ...times, outcome: 'ok', response };
     const problem = response.value as Record<string, unknown> | undefined;
     const code = String(problem?.code);
     incrementCount(history.refusals, `http: ${response.status} ${code}`);

@@ -28,7 +28,7 @@ export type WriterOptions = {
   history: RunHistory;
   canary: string;
   /** The pid of each fixed register. */
-  fixed: ReadonlyMap<string, string>;
+  fixedPids: ReadonlyMap<string, string>;
   stop: AbortSignal;
   /** The longest pause between two requests. */
   pauseMs?: number | undefined;
@@ -55,7 +55,7 @@ export async function runWriter(options: WriterOptions): Promise<void> {
   }
 }
 
-function createActions({ client, random, send, history, canary, fixed }: WriterOptions) {
+function createActions({ client, random, send, history, canary, fixedPids }: WriterOptions) {
   let writeCount = 0;
   const newId = (): ValueId => `w${client}-${++writeCount}`;
   const getCanary = (register: Register) => (register.isSecret ? canary : undefined);
@@ -91,12 +91,12 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
   };
 
   const find = async (register: Register): Promise<CurrentPillar | 'absent' | undefined> => {
-    const pid = fixed.get(register.key);
+    const pid = fixedPids.get(register.key);
     const { tgt_type, ...rest } = register.target;
     const query = fromPlain({ ...(tgt_type === 'minion' ? rest : { tgt_type }), name: register.name });
     const result = await (pid ? send('GET', `/pillars/${pid}`) : send('POST', '/pillars/list', query));
     if (result.outcome !== 'ok') return undefined;
-    const pillar = pid ? result.answer.value : (result.answer.value as { items: Value[] }).items[0];
+    const pillar = pid ? result.response.value : (result.response.value as { items: Value[] }).items[0];
     const recordRead = (value: ValueId) =>
       recordOperation(register.key, result, { kind: 'read', expect: ABSENT, value });
     if (pillar === undefined) {
@@ -128,7 +128,7 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
       await delay(50);
       result = await send('POST', '/pillars', body, headers);
     }
-    const pid = result.outcome === 'ok' ? (result.answer.value as { pid: string }).pid : undefined;
+    const pid = result.outcome === 'ok' ? (result.response.value as { pid: string }).pid : undefined;
     if (pid !== undefined) {
       history.keyOf.set(pid, register.key);
       if (isSecret) history.secretOf.set(pid, id);
@@ -157,7 +157,7 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
       stages: ['RequestReceived', 'ResponseComplete'],
       what: `a reveal of ${register.key}`,
     });
-    const id = parseValueId((result.answer.value as { value: Value }).value, canary);
+    const id = parseValueId((result.response.value as { value: Value }).value, canary);
     if (id === undefined) {
       recordViolation(history, 'torn value', `a reveal of ${register.key}`);
       return undefined;
@@ -184,7 +184,7 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
       const route = `/masters/${master}/minions/${minion}`;
       const result = await send('GET', route);
       if (result.outcome !== 'ok') return;
-      const current = result.answer.value as { collections: string[]; etag: string };
+      const current = result.response.value as { collections: string[]; etag: string };
       recordOperation(MEMBERSHIP_KEY, result, {
         kind: 'read',
         expect: ABSENT,
@@ -201,6 +201,6 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
 
 /** A response includes the clock of the record it returns. A delete returns no record. */
 function getTick(result: OkResult): number | undefined {
-  const { clock } = (result.answer.value ?? {}) as { clock?: bigint };
+  const { clock } = (result.response.value ?? {}) as { clock?: bigint };
   return clock === undefined ? undefined : Number(clock);
 }

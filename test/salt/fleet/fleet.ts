@@ -36,7 +36,7 @@ async function startServers(owner: AsyncDisposableStack) {
     await clock.setClockAhead(aheadS * 1000);
     for (const host of hosts) await host.setClockAhead(aheadS);
   }
-  return { api, stack, plain, sealed, hosts, skip: advanceClock };
+  return { api, stack, plain, sealed, hosts, advanceClock };
 }
 
 /** Applies each event both to the real servers and to a model, which predicts every minion's pillar. */
@@ -92,8 +92,9 @@ export async function startFleet(owner: AsyncDisposableStack) {
       let polls = 0;
       const isSettled = async () => {
         // A lost refresh is repaired only after ten minutes.
-        if (++polls % POLLS_PER_CLOCK_JUMP === 0) await servers.skip(11 * 60);
-        for (const minion of minions.values()) assertPillar(minion, await minion.host.held(minion.id));
+        if (++polls % POLLS_PER_CLOCK_JUMP === 0) await servers.advanceClock(11 * 60);
+        for (const minion of minions.values())
+          assertPillar(minion, await minion.host.getCachedPillar(minion.id));
         return true;
       };
       await waitFor('the fleet to settle', isSettled, LONG_WAIT).catch((cause) => {

@@ -110,7 +110,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
 
   test("a master with an identity recovers from a day's outage", async () => {
     await withOutage('api', async () => {
-      await fleet.skip(86_400);
+      await fleet.advanceClock(86_400);
       const { _errors } = await fleet.boot({ ...pickMinion(), host: fleet.sealed });
       assert.deepEqual(_errors, ['COLONNADE_MISCONFIGURED']);
     });
@@ -121,8 +121,11 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
     const { plain, stack } = fleet;
     await writeFile(plain.inventoryTokenFile, 'wrong');
     assert.ok((await fleet.boot({ id: 'unlucky', site: 'ber', host: plain }))._errors);
-    const { lines, warnings } = createHealthClient(stack.api.url, stack.secrets.adminToken);
-    const isNamed = async () => `${await lines()}${await warnings()}`.includes('unlucky');
+    const { fetchProblemText, fetchWarningText } = createHealthClient(
+      stack.api.url,
+      stack.secrets.adminToken,
+    );
+    const isNamed = async () => `${await fetchProblemText()}${await fetchWarningText()}`.includes('unlucky');
     await waitFor('health to name it', isNamed, LONG_WAIT);
   });
 });

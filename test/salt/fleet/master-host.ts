@@ -66,7 +66,7 @@ export async function startMasterHost(
     deleteKey: (id: string) => rm(path.join(keys, id)),
     connect: (id: string, site: string) => call('connect', id, { site }),
     disconnect: (id: string) => call('disconnect', id),
-    held: (id: string) => call('held', id),
+    getCachedPillar: (id: string) => call('held', id),
     loseRefreshes: (isLosing: boolean) => call('lose_refreshes', isLosing),
     setClockAhead: (seconds: number) => call('set_clock_ahead', seconds),
     /** Kills the master with its engines, while its minions keep what they have in memory. */

@@ -43,7 +43,7 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   for (const merger of listProcesses('pillar-merger')) await merger.kill('SIGTERM');
   assert.ok((await current.connect(current.name, 'ber'))._errors);
   for (const merger of listProcesses('pillar-merger')) await merger.restart();
-  await waitFor('a retry', async () => (await current.held(current.name)).vpn, LONG_WAIT);
+  await waitFor('a retry', async () => (await current.getCachedPillar(current.name)).vpn, LONG_WAIT);
 
   for (const version of [REPO_ROOT, release])
     for (const service of ['pillar-api', 'pillar-merger']) {

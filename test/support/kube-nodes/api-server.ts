@@ -5,7 +5,7 @@ import { createServer } from 'node:https';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 
-/** Written by `TestNode.crashUnder`. */
+/** Written by `TestNode.setFatalCa`. */
 const FATAL_CA = '/etc/kubernetes/fatal-ca.crt';
 /** The real server runs for a moment before it loads the CA. */
 const CRASH_AFTER_MS = 300;

@@ -48,12 +48,12 @@ describe('the stand-in kubelet', { skip: skipWithoutNodes(), timeout: 300_000 },
   });
 
   test('doubles its back-off, and remembers it until the manifest changes', async () => {
-    await node.crashUnder('some CA');
+    await node.setFatalCa('some CA');
     await move(MANIFEST, PARKED_MANIFEST);
     await waitForListening(false);
     await move(PARKED_MANIFEST, MANIFEST);
     await waitFor('three crashes', async () => (await listBackOffs()).length >= 3, WAIT_OPTIONS);
-    await node.crashUnder(undefined);
+    await node.setFatalCa(undefined);
     await waitForListening(true);
     const earlier = await listBackOffs();
     assert.deepEqual(earlier.slice(0, 3), ['10', '20', '40']);

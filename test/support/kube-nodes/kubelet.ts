@@ -51,17 +51,17 @@ function readManifest(file: string): StaticPod | undefined {
 }
 
 function handleManifestChange(file: string): void {
-  if (!existsSync(path.join(manifests, file))) desiredPods.removed(file);
+  if (!existsSync(path.join(manifests, file))) desiredPods.recordRemoval(file);
   else {
     const pod = readManifest(file);
-    if (pod !== undefined) desiredPods.written(pod);
+    if (pod !== undefined) desiredPods.recordWrite(pod);
   }
 }
 
 function scanIfDue(): void {
   if (getScaledElapsedMs(scannedAtMs) < SCAN_MS) return;
   scannedAtMs = performance.now();
-  desiredPods.scanned(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
+  desiredPods.recordScan(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
 }
 
 function backOff(name: string, uid: string): void {

@@ -31,7 +31,7 @@ export type TestNode = {
   /** Runs a command on the node, bypassing sshd. */
   exec(...command: string[]): Promise<string>;
   /** Makes the stand-in API server exit at startup while its CA file holds this certificate. Undefined ends that. */
-  crashUnder(ca: string | undefined): Promise<void>;
+  setFatalCa(ca: string | undefined): Promise<void>;
   /** Sets how many times faster than a real kubelet this one scans and backs off. Undefined restores the default. */
   setKubeletSpeed(speed?: number): Promise<void>;
 };
@@ -93,7 +93,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     const hostKeys = await createNodeFiles(dir, shared.authorizedKey);
     const address = network.address(number);
     const extraFiles = typeof pki === 'function' ? pki(setupResult) : pki;
-    await copyPki(dir, shared, { name: `node-${number}`, address, more: extraFiles });
+    await copyPki(dir, shared, { name: `node-${number}`, address, extraFiles });
     const command = [...apiServer, ...buildApiserverFlags(address, bindToNode), ...flags(setupResult)];
     await writeManifest(path.join(dir, 'etc', 'kubernetes', 'manifests'), command, graceSeconds);
     const node = createNode({
@@ -189,7 +189,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Nod
       const { stdout } = await run('nsenter', ['-t', await readInitPid(init), '-a', ...command]);
       return stdout;
     },
-    async crashUnder(ca) {
+    async setFatalCa(ca) {
       const file = path.join(dir, 'etc', 'kubernetes', 'fatal-ca.crt');
       await (ca === undefined ? rm(file, { force: true }) : writeFile(file, ca));
     },
@@ -236,7 +236,11 @@ async function createSharedCredentials(dir: string) {
 async function copyPki(
   dir: string,
   shared: SharedCredentials,
-  { name, address, more }: { name: string; address: string; more: Readonly<Record<string, string>> },
+  {
+    name,
+    address,
+    extraFiles,
+  }: { name: string; address: string; extraFiles: Readonly<Record<string, string>> },
 ): Promise<void> {
   const pki = path.join(dir, 'etc', 'kubernetes', 'pki');
   const names = [`IP:${address}`, 'IP:127.0.0.1', 'DNS:kubernetes.default.svc', 'DNS:kubernetes'];
@@ -244,7 +248,7 @@ async function copyPki(
   await cp(certFile, path.join(pki, 'apiserver.crt'));
   await cp(keyFile, path.join(pki, 'apiserver.key'));
   const tokens = 'admin-token,admin,admin-uid,"system:masters"\n';
-  const files = { 'sa.key': shared.saKey, 'sa.pub': shared.saPub, 'tokens.csv': tokens, ...more };
+  const files = { 'sa.key': shared.saKey, 'sa.pub': shared.saPub, 'tokens.csv': tokens, ...extraFiles };
   for (const [file, text] of Object.entries(files))
     await writeFile(path.join(pki, file), text, { mode: 0o644 });
 }

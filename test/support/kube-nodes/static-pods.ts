@@ -27,19 +27,19 @@ export class DesiredPods {
   readonly #nameByFile = new Map<string, string>();
 
   /** In a scan, the last file in alphabetical order wins, which is `x.yaml.bak` rather than `x.yaml`. */
-  scanned(pods: readonly StaticPod[]): void {
+  recordScan(pods: readonly StaticPod[]): void {
     this.byName.clear();
-    for (const pod of pods.toSorted((a, b) => (a.file < b.file ? -1 : 1))) this.written(pod);
+    for (const pod of pods.toSorted((a, b) => (a.file < b.file ? -1 : 1))) this.recordWrite(pod);
   }
 
   /** A file that was just written wins until the next scan. */
-  written(staticPod: StaticPod): void {
+  recordWrite(staticPod: StaticPod): void {
     this.byName.set(staticPod.pod.metadata.name, staticPod);
     this.#nameByFile.set(staticPod.file, staticPod.pod.metadata.name);
   }
 
   /** Removing a file removes its pod until the next scan, even if another file defines it too. */
-  removed(file: string): void {
+  recordRemoval(file: string): void {
     const name = this.#nameByFile.get(file);
     if (name !== undefined) this.byName.delete(name);
     this.#nameByFile.delete(file);

@@ -15,7 +15,7 @@ export const auditStep: TourStep<TourInstallation> = {
     await shell.run('colonnade pillar reveal tls_key_passphrase --collection web', 'sample-web-passphrase');
     for (const file of [LOG, WEBHOOK]) {
       const hasArrived = async () => (await readFile(path.join(dir, file), 'utf8')).includes(LAST_RECORD);
-      await shell.until(`the record in ${file}`, hasArrived);
+      await shell.waitUntil(`the record in ${file}`, hasArrived);
     }
     const output = await shell.run('colonnade audit find --verb reveal', 'revealed tls_key_passphrase');
     const id = extractMatch(output, / ([0-9a-f-]{36}) /u);

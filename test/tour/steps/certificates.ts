@@ -27,7 +27,7 @@ export const certificatesStep: TourStep<TourInstallation> = {
       await shell.run('./issue-certificate.sh');
       await shell.run(STORE_SECRET_COMMAND);
       const { serialNumber, fingerprint256 } = new X509Certificate(await readFile(path.join(dir, 'tls.crt')));
-      await shell.until('tls-rotator to copy the certificate', async () => {
+      await shell.waitUntil('tls-rotator to copy the certificate', async () => {
         const { conditions, source } = await readStatus();
         const isReady = conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
         return isReady && source.fingerprint === fingerprint256.replaceAll(':', '').toLowerCase();

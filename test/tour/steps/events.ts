@@ -25,8 +25,8 @@ export const eventsStep: TourStep<TourInstallation> = {
 
     narrator.say("An event that isn't acknowledged after its last attempt is kept as a dead letter.");
     const broken = await publish('{}');
-    await shell.refuse('node receive-event.mjs billing/key', `received ${broken}`, 'not acknowledged');
-    await shell.until('the dead letter', async () => {
+    await shell.expectFailure('node receive-event.mjs billing/key', `received ${broken}`, 'not acknowledged');
+    await shell.waitUntil('the dead letter', async () => {
       const letters = await list<{ event: { id: string } }>('/services/billing/dead-letters');
       return letters.some(({ event }) => event.id === broken);
     });

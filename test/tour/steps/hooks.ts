@@ -10,7 +10,10 @@ export const hooksStep: TourStep<TourInstallation> = {
 
     narrator.say('A warning lets the deletion continue, but an error stops it.');
     await shell.run('colonnade minion delete salt-west bare.example --yes', 'Deleted minion bare.example');
-    await shell.refuse('colonnade minion delete salt-east db-1.example --yes', 'db-1.example holds data');
+    await shell.expectFailure(
+      'colonnade minion delete salt-east db-1.example --yes',
+      'db-1.example holds data',
+    );
     await shell.run('colonnade minion get salt-east db-1.example', 'db-1.example');
     await shell.run(
       'colonnade hooks history --event node-pre-deletion',

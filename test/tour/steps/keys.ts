@@ -12,7 +12,10 @@ export const keysStep: TourStep<TourInstallation> = {
       'node verify-token.mjs "$COLONNADE_URL" warehouse < token.jwt',
       'the caller is service:shop',
     );
-    await shell.refuse('node verify-token.mjs "$COLONNADE_URL" bank < token.jwt', /^refused: .*"aud"/u);
+    await shell.expectFailure(
+      'node verify-token.mjs "$COLONNADE_URL" bank < token.jwt',
+      /^refused: .*"aud"/u,
+    );
 
     narrator.say(
       'Now replace the key that encrypts secrets, and block the old one, while a master keeps asking for a pillar that contains secrets.',

@@ -133,7 +133,7 @@ describe('the records of concurrent requests', () => {
     const { auditor } = createTestAuditor(true);
     const spans = [1, 2].map(() => auditor.begin(request));
     await Promise.all(spans.map((span) => assert.rejects(span.complete({ code: 200 }))));
-    const [first, second] = spans.map((span) => span.triedIn('ResponseComplete'));
+    const [first, second] = spans.map((span) => span.getAttemptedBatch('ResponseComplete'));
     assert.equal(first?.count, 2);
     assert.equal(first, second);
   });

@@ -63,13 +63,13 @@ export type RequestSpan = AuditSpan & {
    * Returns the unacknowledged message that carried a stage's record, or undefined if the record was never sent. The
    * stream may have stored the message anyway, so a retry must resend the same one.
    */
-  triedIn(stage: AuditStage): AuditBatch | undefined;
+  getAttemptedBatch(stage: AuditStage): AuditBatch | undefined;
 };
 
 export type AuditRecorder = {
   begin(request: AuditRequest): RequestSpan;
   /** Whether the policy wants no record of this publish of events, provided that it succeeds. */
-  dropsPublish(request: AuditRequest): boolean;
+  shouldDropPublish(request: AuditRequest): boolean;
   /** @throws ColonnadeError `bus_unavailable` */
   publishBatch(batch: AuditBatch, options?: { isRetry: boolean }): Promise<void>;
 };
@@ -80,7 +80,7 @@ export type AuditorOptions = {
   service: BusUser;
   /** By default, everything is recorded at Metadata. */
   policy?: PolicyEvaluator;
-  watch?: AuditTelemetry;
+  telemetry?: AuditTelemetry;
 };
 
 /**
@@ -104,7 +104,7 @@ const DEFAULT_POLICY: PolicyEvaluator = {
 
 /** Builds audit.k8s.io/v1 events and stores them in the AUDIT stream, on one service's subject. */
 export function createAuditor(options: AuditorOptions): AuditRecorder {
-  const { service, policy = DEFAULT_POLICY, watch = noopAuditTelemetry } = options;
+  const { service, policy = DEFAULT_POLICY, telemetry = noopAuditTelemetry } = options;
   const subject = auditSubject(service);
   const publish = async (
     msgId: string,
@@ -124,20 +124,20 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     try {
       await publish(batch.msgId, batch.payload, { allowDuplicate: isRetry });
     } catch (error) {
-      watch.failed({ stage: 'batch', error });
+      telemetry.failed({ stage: 'batch', error });
       throw error;
     }
-    watch.storedInBatch({ count: batch.count, ms: performance.now() - startMs });
+    telemetry.storedInBatch({ count: batch.count, ms: performance.now() - startMs });
   };
   // Send one batch at a time. The server syncs them sequentially anyway, and records that queue up meanwhile share the
   // next batch.
-  const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, gathers: true });
+  const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, coalesce: true });
   // These records can wait for a fuller batch because no caller is blocked on them. Each message costs one disk write
   // on the server and another in the log.
   const retryingBatcher = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),
     lingerMs: UNTIL_STORED_LINGER_MS,
-    enough: UNTIL_STORED_FLUSH_COUNT,
+    flushCount: UNTIL_STORED_FLUSH_COUNT,
   });
   const batchByRecord = new WeakMap<Uint8Array, AuditBatch>();
   const createStageBatcher = (): Batcher =>
@@ -151,22 +151,15 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
       maxInFlight: 1,
       maxWaitMs: STAGE_WAIT_MS,
       maxBytes: STAGE_BYTES,
-      gathers: true,
+      coalesce: true,
     });
   // Batch requests and responses separately. A failed batch of responses is resent, and that must not store a
   // RequestReceived record for a request that was refused.
   const [requestBatcher, responseBatcher] = [createStageBatcher(), createStageBatcher()];
-  const deps = {
-    beginnings: requestBatcher,
-    answers: responseBatcher,
-    sentIn: batchByRecord,
-    batcher,
-    untilStored: retryingBatcher,
-    watch,
-  };
+  const deps = { requestBatcher, responseBatcher, batchByRecord, batcher, retryingBatcher, telemetry };
   return {
     begin: (request) => createSpan(withTraceId(request), evaluateWithFloor(policy, request), deps),
-    dropsPublish: (request) =>
+    shouldDropPublish: (request) =>
       policy.evaluate({ ...toAuditAttributes(request), subresource: 'publish' }).dropsPublishes === true,
     publishBatch,
   };
@@ -184,17 +177,17 @@ function withAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void
 }
 
 type SpanDeps = {
-  beginnings: Batcher;
-  answers: Batcher;
-  /** Maps each record sent by `beginnings` or `answers` to the message that carried it. */
-  sentIn: WeakMap<Uint8Array, AuditBatch>;
+  requestBatcher: Batcher;
+  responseBatcher: Batcher;
+  /** Maps each record sent by `requestBatcher` or `responseBatcher` to the message that carried it. */
+  batchByRecord: WeakMap<Uint8Array, AuditBatch>;
   batcher: Batcher;
-  untilStored: Batcher;
-  watch: AuditTelemetry;
+  retryingBatcher: Batcher;
+  telemetry: AuditTelemetry;
 };
 
 function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDeps): RequestSpan {
-  const { beginnings, answers, sentIn, batcher, untilStored, watch } = deps;
+  const { requestBatcher, responseBatcher, batchByRecord, batcher, retryingBatcher, telemetry } = deps;
   const auditID = request.auditID ?? randomUUID();
   const receivedAt = formatMicroTime(request.receivedAtMs);
   const { level } = decision;
@@ -211,14 +204,14 @@ function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDe
     try {
       await withAuditSpan(event, () => {
         bytes = encodeEvent(event);
-        return (stage === 'RequestReceived' ? beginnings : answers).add(bytes);
+        return (stage === 'RequestReceived' ? requestBatcher : responseBatcher).add(bytes);
       });
     } catch (error) {
-      attemptedBatches.set(stage, bytes && sentIn.get(bytes));
-      watch.failed({ stage, error });
+      attemptedBatches.set(stage, bytes && batchByRecord.get(bytes));
+      telemetry.failed({ stage, error });
       throw error;
     }
-    watch.stored({ stage, level, ms: performance.now() - startMs });
+    telemetry.stored({ stage, level, ms: performance.now() - startMs });
   };
   const storeBatched = async (targetBatcher: Batcher, outcome: AuditOutcome) => {
     const event = build('ResponseComplete', outcome);
@@ -231,13 +224,13 @@ function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDe
     started: (outcome) => store('ResponseStarted', outcome),
     complete: (outcome) => store('ResponseComplete', outcome),
     completeBatched: (outcome) => storeBatched(batcher, outcome),
-    completeUntilStored: (outcome) => storeBatched(untilStored, outcome),
+    completeUntilStored: (outcome) => storeBatched(retryingBatcher, outcome),
     panicked: (outcome) => store('Panic', outcome),
     encode(stage, outcome) {
       const event = build(stage, outcome);
       return event === undefined ? undefined : encodeEvent(event);
     },
-    triedIn: (stage) => attemptedBatches.get(stage),
+    getAttemptedBatch: (stage) => attemptedBatches.get(stage),
   };
 }
 

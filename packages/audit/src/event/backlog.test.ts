@@ -8,9 +8,9 @@ import type { AuditBatch } from './batcher.ts';
 
 const buildEvent = (n: number) => Buffer.from(`{"n":${n}}`);
 
-function countDropped(calls: ReturnType<typeof createRecordingTelemetry>['told']): number {
+function countDropped(calls: ReturnType<typeof createRecordingTelemetry>['calls']): number {
   return calls
-    .filter(({ what }) => what === 'dropped')
+    .filter(({ method }) => method === 'dropped')
     .reduce((sum, { fields }) => sum + (fields as { count: number }).count, 0);
 }
 
@@ -20,8 +20,8 @@ test('retries records with the same message ID until they are stored', async () 
     attempts.push({ msgId, ...options });
     if (attempts.length < 3) throw new Error('not stored');
   };
-  const { watch, told } = createRecordingTelemetry();
-  const backlog = createAuditBacklog({ auditor: { publishBatch }, watch });
+  const { telemetry, calls } = createRecordingTelemetry();
+  const backlog = createAuditBacklog({ auditor: { publishBatch }, telemetry });
   backlog.add(buildEvent(1));
   await waitFor('the third try', () => attempts.length === 3);
   assert.deepEqual(
@@ -30,7 +30,7 @@ test('retries records with the same message ID until they are stored', async () 
   );
   assert.equal(new Set(attempts.map(({ msgId }) => msgId)).size, 1);
   await backlog[Symbol.asyncDispose]();
-  assert.equal(countDropped(told), 0);
+  assert.equal(countDropped(calls), 0);
 });
 
 test('resends a previously sent message unchanged, once for all its records', async () => {
@@ -38,8 +38,8 @@ test('resends a previously sent message unchanged, once for all its records', as
   const publishBatch = async ({ msgId, count }: AuditBatch, options = { isRetry: false }) => {
     sent.push({ msgId, count, ...options });
   };
-  const { watch } = createRecordingTelemetry();
-  const backlog = createAuditBacklog({ auditor: { publishBatch }, watch });
+  const { telemetry } = createRecordingTelemetry();
+  const backlog = createAuditBacklog({ auditor: { publishBatch }, telemetry });
   const shared: AuditBatch = { msgId: 'a', payload: Buffer.from('both'), count: 2 };
   backlog.add(buildEvent(1), shared);
   backlog.add(buildEvent(2), { msgId: 'b', payload: buildEvent(2), count: 1 });
@@ -55,20 +55,23 @@ test('drops and counts records that do not fit or are still waiting at shutdown'
   const publishBatch = async () => {
     throw new Error('not stored');
   };
-  const { watch, told } = createRecordingTelemetry();
-  const backlog = createAuditBacklog({ auditor: { publishBatch }, watch, maxRecords: 5, flushMs: 50 });
+  const { telemetry, calls } = createRecordingTelemetry();
+  const backlog = createAuditBacklog({ auditor: { publishBatch }, telemetry, maxRecords: 5, flushMs: 50 });
   for (let n = 0; n < 8; n += 1) backlog.add(buildEvent(n));
-  assert.equal(countDropped(told), 3);
+  assert.equal(countDropped(calls), 3);
   await backlog[Symbol.asyncDispose]();
   backlog.add(buildEvent(9));
-  await waitFor('all to be counted', () => countDropped(told) === 9);
+  await waitFor('all to be counted', () => countDropped(calls) === 9);
 });
 
 test('shutdown finishes as soon as the last record is stored, and no sooner', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const acknowledge: (() => void)[] = [];
   const publishBatch = () => new Promise<void>((resolve) => acknowledge.push(resolve));
-  const backlog = createAuditBacklog({ auditor: { publishBatch }, watch: createRecordingTelemetry().watch });
+  const backlog = createAuditBacklog({
+    auditor: { publishBatch },
+    telemetry: createRecordingTelemetry().telemetry,
+  });
   for (const n of [1, 2]) backlog.add(buildEvent(n), { msgId: `${n}`, payload: buildEvent(n), count: 1 });
   const onStopped = t.mock.fn();
   void backlog[Symbol.asyncDispose]().then(onStopped);

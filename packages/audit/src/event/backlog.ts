@@ -16,7 +16,7 @@ export type AuditBacklog = AsyncDisposable & {
 
 export type AuditBacklogOptions = {
   auditor: BatchPublisher;
-  watch: AuditTelemetry;
+  telemetry: AuditTelemetry;
   maxRecords?: number;
   maxBytes?: number;
   /** How many milliseconds disposal waits for the remaining records. */
@@ -26,7 +26,7 @@ export type AuditBacklogOptions = {
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 2000 };
 
 export function createAuditBacklog(options: AuditBacklogOptions): AuditBacklog {
-  const { auditor, watch, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
+  const { auditor, telemetry, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
   const stopped = new AbortController();
   const batcher = createBatcher({ send: (batch) => sendUntilStored(auditor, batch, stopped.signal) });
   const resends = new WeakMap<AuditBatch, Promise<void>>();
@@ -41,20 +41,20 @@ export function createAuditBacklog(options: AuditBacklogOptions): AuditBacklog {
   const release = (event: Uint8Array) => {
     records -= 1;
     bytes -= event.length;
-    watch.waiting({ count: records });
+    telemetry.waiting({ count: records });
     if (records === 0) onEmpty?.();
   };
   return {
     add(event, attemptedBatch) {
       if (stopped.signal.aborted || records >= maxRecords || bytes + event.length > maxBytes) {
-        watch.dropped({ count: 1 });
+        telemetry.dropped({ count: 1 });
         return;
       }
       records += 1;
       bytes += event.length;
-      watch.waiting({ count: records });
+      telemetry.waiting({ count: records });
       void (attemptedBatch === undefined ? batcher.add(event) : resend(attemptedBatch))
-        .catch(() => watch.dropped({ count: 1 }))
+        .catch(() => telemetry.dropped({ count: 1 }))
         .finally(() => release(event));
     },
     async [Symbol.asyncDispose]() {

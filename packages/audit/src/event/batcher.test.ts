@@ -29,35 +29,35 @@ function createManualSender() {
   };
   const getBatchIds = (index: number) =>
     decodeAuditMessage(sent[index]?.batch.payload ?? Buffer.of()).map((event) => event.auditID);
-  return { sent, send, idsOf: getBatchIds };
+  return { sent, send, getBatchIds };
 }
 
 describe('the batcher', () => {
   test('sends the first record immediately, and batches those that arrive in the meantime', async () => {
-    const { sent, send, idsOf } = createManualSender();
+    const { sent, send, getBatchIds } = createManualSender();
     const batcher = createBatcher({ send, maxInFlight: 1 });
     const additions = ['a', 'b', 'c', 'd'].map((id) => batcher.add(buildEncodedEvent(id)));
-    assert.deepEqual([sent.length, idsOf(0)], [1, ['a']]);
+    assert.deepEqual([sent.length, getBatchIds(0)], [1, ['a']]);
     sent[0]?.done.resolve();
     await additions[0];
-    assert.deepEqual([sent.length, idsOf(1)], [2, ['b', 'c', 'd']]);
+    assert.deepEqual([sent.length, getBatchIds(1)], [2, ['b', 'c', 'd']]);
     sent[1]?.done.resolve();
     await Promise.all(additions);
     assert.notEqual(sent[0]?.batch.msgId, sent[1]?.batch.msgId);
   });
 
   test('with lingerMs, holds records until there are enough or the time is up', async () => {
-    const { sent, send, idsOf } = createManualSender();
-    const batcher = createBatcher({ send, lingerMs: 60_000, enough: 3 });
+    const { sent, send, getBatchIds } = createManualSender();
+    const batcher = createBatcher({ send, lingerMs: 60_000, flushCount: 3 });
     const fullBatch = ['a', 'b', 'c'].map((id) => batcher.add(buildEncodedEvent(id)));
-    assert.deepEqual([sent.length, idsOf(0)], [1, ['a', 'b', 'c']]);
+    assert.deepEqual([sent.length, getBatchIds(0)], [1, ['a', 'b', 'c']]);
     sent[0]?.done.resolve();
     await Promise.all(fullBatch);
-    const shortLingerBatcher = createBatcher({ send, lingerMs: 1, enough: 3 });
+    const shortLingerBatcher = createBatcher({ send, lingerMs: 1, flushCount: 3 });
     const partialBatch = ['d', 'e'].map((id) => shortLingerBatcher.add(buildEncodedEvent(id)));
     assert.equal(sent.length, 1);
     while (sent.length < 2) await new Promise((resolve) => setTimeout(resolve, 1));
-    assert.deepEqual(idsOf(1), ['d', 'e']);
+    assert.deepEqual(getBatchIds(1), ['d', 'e']);
     sent[1]?.done.resolve();
     await Promise.all(partialBatch);
   });

@@ -29,13 +29,13 @@ export type BatcherOptions = {
   /**
    * Defers sending by a microtask, so that records added synchronously share a batch even when nothing is in flight.
    */
-  gathers?: boolean;
+  coalesce?: boolean;
   /**
    * For records that no caller waits for: the first record waits up to this many milliseconds for others, or until
-   * `enough` are queued. 0 disables the wait.
+   * `flushCount` are queued. 0 disables the wait.
    */
   lingerMs?: number;
-  enough?: number;
+  flushCount?: number;
 };
 
 type QueuedRecord = { event: Uint8Array; resolve: () => void; reject: (error: unknown) => void };
@@ -51,7 +51,7 @@ const COMMA = Buffer.from(',');
  */
 export function createBatcher(options: BatcherOptions): Batcher {
   const { send, maxRecords = 500, maxBytes = LIMITS.natsPayloadBytes, maxInFlight = 2 } = options;
-  const { lingerMs = 0, enough = maxRecords, maxWaitMs } = options;
+  const { lingerMs = 0, flushCount = maxRecords, maxWaitMs } = options;
   let queue: QueuedRecord[] = [];
   let inFlight = 0;
   let timer: NodeJS.Timeout | undefined;
@@ -85,7 +85,7 @@ export function createBatcher(options: BatcherOptions): Batcher {
       if (maxWaitMs !== undefined) maxWaitTimer ??= setTimeout(dispatchAll, maxWaitMs);
       return;
     }
-    if (lingerMs > 0 && queue.length < enough) {
+    if (lingerMs > 0 && queue.length < flushCount) {
       timer ??= setTimeout(() => {
         timer = undefined;
         if (queue.length > 0 && inFlight < maxInFlight) void dispatch();
@@ -101,7 +101,7 @@ export function createBatcher(options: BatcherOptions): Batcher {
     add(event) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       queue.push({ event, resolve, reject });
-      if (options.gathers) queueMicrotask(dispatchIfReady);
+      if (options.coalesce) queueMicrotask(dispatchIfReady);
       else dispatchIfReady();
       return promise;
     },

@@ -67,17 +67,17 @@ export function createAuditTelemetry(logger: Logger, metrics: Metrics): AuditTel
     },
     failed({ stage, error }) {
       failures.inc({ stage });
-      flow.failed(error);
+      flow.recordFailure(error);
       logger.warn({ stage, err: error }, 'audit record not acknowledged');
     },
     dropped({ count }) {
       droppedRecords.inc(count);
-      flow.dropped(count, 'too many records were waiting, or NATS refused them');
+      flow.recordDrops(count, 'too many records were waiting, or NATS refused them');
       logger.error({ count }, 'audit records dropped');
     },
     waiting({ count }) {
       waiting.set(count);
-      flow.waiting(count);
+      flow.setQueueLength(count);
     },
     rejected({ auditID, error }) {
       refused.inc();

@@ -62,19 +62,19 @@ declare module 'fastify' {
 
 export type AuditPluginOptions = {
   auditor: AuditRecorder;
-  watch: AuditTelemetry;
+  telemetry: AuditTelemetry;
   /** AUDIT_MODE. If undefined, writes are strict and reads are batched. */
   mode: AuditMode | undefined;
-  userOf: (request: FastifyRequest) => AuditUser;
+  getUser: (request: FastifyRequest) => AuditUser;
   /** Returns the parsed request body. */
-  bodyOf: (request: FastifyRequest) => Value | undefined;
+  getBody: (request: FastifyRequest) => Value | undefined;
   /**
    * Looks up details of the object that the URL lacks, or returns undefined. Called before the handler runs, or on a
    * 403 that prevents it from running.
    */
   locate?: (request: FastifyRequest, description: RequestDescription) => Promise<ObjectRef | undefined>;
   /** Returns the service's additions to the final record. */
-  outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
+  getOutcome?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
   /** Selects requests that leave no record at all, such as those from an anonymous caller over the denial limit. */
   isUnrecorded?: (request: FastifyRequest, reply: FastifyReply) => boolean;
   /** Turns a reply into an error response and returns its body. */
@@ -102,22 +102,22 @@ type ErrorHandler = (
 
 /** Records every request, like kube-apiserver's WithAudit, so that handlers don't have to. */
 export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
-  const backlog = createAuditBacklog({ auditor: options.auditor, watch: options.watch });
+  const backlog = createAuditBacklog({ auditor: options.auditor, telemetry: options.telemetry });
   const begin = (request: FastifyRequest, description: RequestDescription, denied: boolean) => {
     const floor = request.routeOptions.config.audit?.floor === true;
     const { verb } = description;
-    const mode = chooseAuditMode({ asked: options.mode, verb, floor, denied });
+    const mode = chooseAuditMode({ configuredMode: options.mode, verb, floor, denied });
     const span = options.auditor.begin(toAuditRequest(options, request, description, floor));
     // Hold the response until it is recorded, so that a caller cannot see a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
-    return createRequestRecord({ span, backlog, watch: options.watch, mode, hold });
+    return createRequestRecord({ span, backlog, telemetry: options.telemetry, mode, hold });
   };
   const beginOnce = async (request: FastifyRequest, reply: FastifyReply) => {
     const state = getAuditState(request);
     if (state.record !== undefined) return;
     const description = await locate(options, request);
     const isPublish = request.routeOptions.config.audit?.isPublish === true;
-    if (isPublish && options.auditor.dropsPublish(toAuditRequest(options, request, description, true))) {
+    if (isPublish && options.auditor.shouldDropPublish(toAuditRequest(options, request, description, true))) {
       state.dropped = description;
       return;
     }
@@ -193,7 +193,7 @@ function toAuditRequest(
     verb,
     // Use the original URL, because the service may have rewritten it.
     requestURI: request.originalUrl,
-    user: options.userOf(request),
+    user: options.getUser(request),
     sourceIPs: getSourceIPs(request),
     auditID: getAuditState(request).auditID,
     floor,
@@ -221,7 +221,7 @@ async function finishRecord(
 ): Promise<unknown> {
   const { longRunning = false, floor = false } = request.routeOptions.config.audit ?? {};
   const state = getAuditState(request);
-  const outcome = { code: reply.statusCode, ...options.outcomeOf?.(request, reply) };
+  const outcome = { code: reply.statusCode, ...options.getOutcome?.(request, reply) };
   if (longRunning) await record.started(outcome);
   if (longRunning || (isStream(payload) && !floor)) {
     state.pending = outcome;
@@ -270,7 +270,7 @@ function getMaskedBodies(
   response: unknown,
 ) {
   const { request: requestSchema, response: responseSchema } = request.routeOptions.config.audit ?? {};
-  const body = options.bodyOf(request);
+  const body = options.getBody(request);
   return maskBodies({
     level,
     status: reply.statusCode,

@@ -15,7 +15,7 @@ const READ_VERBS: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head',
 
 type ModeInputs = {
   /** AUDIT_MODE, if it is set. */
-  asked: AuditMode | undefined;
+  configuredMode: AuditMode | undefined;
   verb: string;
   /** True for changes, reveals, key operations and merges. */
   floor: boolean;
@@ -25,9 +25,9 @@ type ModeInputs = {
 /**
  * By default, writes and denials use `blocking-strict` and reads use `batch`. A request with a floor is always strict.
  */
-export function chooseAuditMode({ asked, verb, floor, denied }: ModeInputs): AuditMode {
+export function chooseAuditMode({ configuredMode, verb, floor, denied }: ModeInputs): AuditMode {
   if (floor) return 'blocking-strict';
-  if (asked !== undefined) return asked;
+  if (configuredMode !== undefined) return configuredMode;
   return READ_VERBS.has(verb) && !denied ? 'batch' : 'blocking-strict';
 }
 
@@ -73,28 +73,28 @@ export type RequestRecord = {
 type RecordOptions = {
   span: RequestSpan;
   backlog: AuditBacklog;
-  watch: AuditTelemetry;
+  telemetry: AuditTelemetry;
   mode: AuditMode;
   /** Whether to withhold the response if the final record cannot be stored. */
   hold: boolean;
 };
 
 export function createRequestRecord(options: RecordOptions): RequestRecord {
-  const { span, backlog, watch, mode, hold } = options;
+  const { span, backlog, telemetry, mode, hold } = options;
   let refused = false;
   let finished = false;
 
   /** Queues a record in the backlog, which retries for as long as this process runs. */
   const storeLater = (stage: AuditStage, outcome?: AuditOutcome) => {
     const event = span.encode(stage, outcome);
-    if (event !== undefined) backlog.add(event, span.triedIn(stage));
+    if (event !== undefined) backlog.add(event, span.getAttemptedBatch(stage));
   };
   const store = async (stage: AuditStage, publish: () => Promise<void>, outcome?: AuditOutcome) => {
     if (mode === 'batch' || refused) return storeLater(stage, outcome);
     await publish();
   };
   const reportUnavailable = (message: string, cause: unknown) => {
-    watch.rejected({ auditID: span.auditID, error: cause });
+    telemetry.rejected({ auditID: span.auditID, error: cause });
     return new ColonnadeError('audit_unavailable', message, { cause });
   };
 

@@ -1,7 +1,7 @@
 import { createPolicyError, type DocumentNode, quote } from './read-document.ts';
 
 /** The path being decoded, and the warnings collected so far. */
-type DecodeContext = { faults: Set<string>; path: string };
+type DecodeContext = { warnings: Set<string>; path: string };
 
 /** Decodes into an existing value, as Go does. For most types, `null` leaves that value unchanged. */
 export type Decoder<T> = {
@@ -21,10 +21,10 @@ const MAX_WARNINGS = 100;
 export function decodeDocument<T>(
   decoder: Decoder<T>,
   node: DocumentNode,
-): { value: T; faults: readonly string[] } {
+): { value: T; warnings: readonly string[] } {
   const warnings = new Set<string>();
-  const value = decoder.decode({ faults: warnings, path: '' }, node, decoder.zero());
-  return { value, faults: [...warnings] };
+  const value = decoder.decode({ warnings, path: '' }, node, decoder.zero());
+  return { value, warnings: [...warnings] };
 }
 
 function scalar<T>(zero: T, expected: string, read: (node: DocumentNode) => T | undefined): Decoder<T> {
@@ -127,8 +127,8 @@ function* iterateFields(
   for (const [key, value] of node.entries) {
     const path = context.path === '' ? key : `${context.path}.${key}`;
     const problem = isKnown(key) ? (seen.has(key) ? 'duplicate' : undefined) : 'unknown';
-    if (problem !== undefined && context.faults.size < MAX_WARNINGS)
-      context.faults.add(`${problem} field ${quote(path)}`);
+    if (problem !== undefined && context.warnings.size < MAX_WARNINGS)
+      context.warnings.add(`${problem} field ${quote(path)}`);
     seen.add(key);
     if (problem !== 'unknown') yield [key, value, { ...context, path }];
   }

@@ -6,10 +6,10 @@ const PUBLISH_RESOURCE = 'events/publish';
 /** A bit set in which bit n represents rule n. */
 type RuleSet = Int32Array;
 /**
- * The index for one attribute. `byText` has the rules that accept each value, and `rest` has those that accept any
+ * The index for one attribute. `byValue` has the rules that accept each value, and `anyValue` has those that accept any
  * value.
  */
-type AttributeIndex = { byText: ReadonlyMap<string, RuleSet>; rest: RuleSet };
+type AttributeIndex = { byValue: ReadonlyMap<string, RuleSet>; anyValue: RuleSet };
 
 /** Compiles a function that returns the index of the first matching rule, or -1 if none matches. */
 export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: AuditAttributes) => number {
@@ -32,12 +32,12 @@ export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: Au
   return (attributes) => {
     const { user, isResource } = attributes;
     const byKind = isResource ? resourceRules : urlRules;
-    const byUser = user === undefined ? users.rest : lookUpRules(users, user.name);
+    const byUser = user === undefined ? users.anyValue : lookUpRules(users, user.name);
     const byVerb = lookUpRules(verbs, attributes.verb);
-    const byNamespace = isResource ? lookUpRules(namespaces, attributes.namespace) : namespaces.rest;
-    const byGroup = isResource ? lookUpRules(apiGroups, attributes.apiGroup) : apiGroups.rest;
-    const byResource = isResource ? lookUpRules(resources, formatResource(attributes)) : resources.rest;
-    const byName = isResource ? lookUpRules(names, attributes.name) : names.rest;
+    const byNamespace = isResource ? lookUpRules(namespaces, attributes.namespace) : namespaces.anyValue;
+    const byGroup = isResource ? lookUpRules(apiGroups, attributes.apiGroup) : apiGroups.anyValue;
+    const byResource = isResource ? lookUpRules(resources, formatResource(attributes)) : resources.anyValue;
+    const byName = isResource ? lookUpRules(names, attributes.name) : names.anyValue;
     for (let word = 0; word < wordCount; word += 1) {
       let bits = getWord(byKind, word) & getWord(byUser, word) & getWord(byVerb, word);
       bits &=
@@ -102,16 +102,16 @@ function buildAttributeIndex(
       getValues(rule).length === 0 || getValues(rule).includes(value);
     return [value, selectRules(acceptsValue)] as const;
   });
-  return { byText: new Map(entries), rest: selectRules((rule) => getValues(rule).length === 0) };
+  return { byValue: new Map(entries), anyValue: selectRules((rule) => getValues(rule).length === 0) };
 }
 
 function lookUpRules(index: AttributeIndex, value: string): RuleSet {
-  return index.byText.size === 0 ? index.rest : (index.byText.get(value) ?? index.rest);
+  return index.byValue.size === 0 ? index.anyValue : (index.byValue.get(value) ?? index.anyValue);
 }
 
 /** A rule matches if it lists any one of the user's groups. */
 function getGroupBits(index: AttributeIndex, groups: readonly string[], word: number): number {
-  let bits = getWord(index.rest, word);
+  let bits = getWord(index.anyValue, word);
   for (const group of groups) bits |= getWord(lookUpRules(index, group), word);
   return bits;
 }

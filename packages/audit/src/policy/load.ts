@@ -12,14 +12,14 @@ import {
 import type { AuditPolicy } from './types.ts';
 
 /** An error in a policy and its location, such as `rules[3].resources[0].group`. */
-type PolicyProblem = { place: string; why: string };
+type PolicyProblem = { location: string; reason: string };
 type ReportProblem = (location: string, reason: string) => void;
 type RawRule = RawPolicy['rules'][number];
 
 /** Validates a decoded policy like k8s.io/apiserver/pkg/apis/audit/validation, and returns every error. */
 function findPolicyProblems({ omitStages, rules }: RawPolicy): readonly PolicyProblem[] {
   const problems: PolicyProblem[] = [];
-  const report: ReportProblem = (location, reason) => void problems.push({ place: location, why: reason });
+  const report: ReportProblem = (location, reason) => void problems.push({ location, reason });
   checkStages(omitStages, 'omitStages', report);
   for (const [i, rule] of rules.entries()) checkRule(rule, `rules[${i}]`, report);
   if (problems.length === 0 && rules.length === 0) report('rules', 'a policy needs at least one rule');
@@ -87,7 +87,7 @@ export function loadPolicy(input: string | Uint8Array, options: { strict: boolea
   const { node, warnings } = parseInput(input);
   const version = checkKind(node);
   if (version !== VERSION) warnings.push(`apiVersion ${version} is outdated and is read as ${VERSION}`);
-  const { value, faults: decodeWarnings } = decodeDocument(policyDecoder, node);
+  const { value, warnings: decodeWarnings } = decodeDocument(policyDecoder, node);
   warnings.push(...decodeWarnings);
   const problems = findPolicyProblems(value);
   if (problems.length > 0) throw toPolicyError(problems);
@@ -148,9 +148,9 @@ function foldCase(name: string): string {
 }
 
 function toPolicyError(problems: readonly PolicyProblem[]): Error {
-  const [first, ...others] = problems.map(({ place: location, why }) => ({
+  const [first, ...others] = problems.map(({ location, reason }) => ({
     place: location,
-    text: `${location}: ${why}`,
+    text: `${location}: ${reason}`,
   }));
   const texts = [first?.text, ...others.map(({ text }) => text)];
   return createPolicyError(texts.join('; ').slice((first?.place.length ?? 0) + 2), first?.place);

@@ -25,7 +25,7 @@ function dropsPublish(...rules: PolicyRule[]): boolean {
     bus: { publishDurable: () => assert.fail() },
     service: 'pillar-api',
     policy,
-  }).dropsPublish({
+  }).shouldDropPublish({
     verb: 'create',
     requestURI: '/events',
     user: { username: 'service:shop', groups: [] },

@@ -60,7 +60,7 @@ type ParseState = {
   document: YamlDocument;
   lines: LineCounter;
   duplicates: string[];
-  open: Set<unknown>;
+  openNodes: Set<unknown>;
   nodes: number;
   aliased: number;
   aliasDepth: number;
@@ -90,13 +90,19 @@ export function parseYamlDocument(text: string): ParsedYaml {
     const mistake = findYamlMistake(text, error.pos[0]);
     const { line, col } = lines.linePos(mistake?.offset ?? error.pos[0]);
     throw createPolicyError(
-      `not valid YAML: ${mistake?.what ?? error.code.toLowerCase().replaceAll('_', ' ')}`,
+      `not valid YAML: ${mistake?.message ?? error.code.toLowerCase().replaceAll('_', ' ')}`,
       `line ${line} column ${col}`,
       error,
     );
   }
   const counts = { nodes: 0, aliased: 0, aliasDepth: 0 };
-  const state = { document: document as YamlDocument, lines, duplicates: [], open: new Set(), ...counts };
+  const state = {
+    document: document as YamlDocument,
+    lines,
+    duplicates: [],
+    openNodes: new Set(),
+    ...counts,
+  };
   const node = readNode(state, document.contents, 0);
   checkFinite(node);
   return { node, duplicates: state.duplicates, ignoredDocuments: others.length };
@@ -197,10 +203,11 @@ function countNode(state: ParseState): void {
 }
 
 function withCycleGuard(state: ParseState, node: object, read: () => DocumentNode): DocumentNode {
-  if (state.open.has(node)) throw createPolicyError('an anchor contains itself', formatLocation(state, node));
-  state.open.add(node);
+  if (state.openNodes.has(node))
+    throw createPolicyError('an anchor contains itself', formatLocation(state, node));
+  state.openNodes.add(node);
   const result = read();
-  state.open.delete(node);
+  state.openNodes.delete(node);
   return result;
 }
 
@@ -231,7 +238,7 @@ function fillMap(state: ParseState, map: YAMLMap, values: Map<string, DocumentNo
     const key = readKey(state, pair.key, depth);
     const value = readNode(state, pair.value, depth + 1);
     if (values.has(key.id)) {
-      state.duplicates.push(`line ${getLineNumber(state, pair)}: key ${key.shown} already set in map`);
+      state.duplicates.push(`line ${getLineNumber(state, pair)}: key ${key.label} already set in map`);
     }
     values.set(key.id, value);
   }
@@ -274,11 +281,11 @@ function requireMap(state: ParseState, item: unknown): unknown {
  * Converts a key to a string, as it would be written in JSON. The ID keeps 1 and "1" apart, because go-yaml treats them
  * as different keys.
  */
-function readKey(state: ParseState, key: unknown, depth: number): { id: string; shown: string } {
+function readKey(state: ParseState, key: unknown, depth: number): { id: string; label: string } {
   const node = readNode(state, key, depth + 1);
-  if (node.kind === 'string') return { id: `string:${node.value}`, shown: quote(node.value) };
-  if (node.kind === 'number') return { id: `number:${node.text}`, shown: node.text };
-  if (node.kind === 'bool') return { id: `bool:${node.value}`, shown: String(node.value) };
+  if (node.kind === 'string') return { id: `string:${node.value}`, label: quote(node.value) };
+  if (node.kind === 'number') return { id: `number:${node.text}`, label: node.text };
+  if (node.kind === 'bool') return { id: `bool:${node.value}`, label: String(node.value) };
   throw createPolicyError('a key is not a string', formatLocation(state, key));
 }
 

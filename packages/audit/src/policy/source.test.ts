@@ -28,9 +28,16 @@ async function prepare(level = 'Request') {
   const dir = await tempDir('policy');
   const file = path.join(dir.path, 'policy.yaml');
   await writeFile(file, buildPolicyYaml(level));
-  const { watch, told } = createRecordingTelemetry();
-  const open = (pollMs = 10) => openPolicySource({ file, strict: false, watch, pollMs });
-  return { file, open, watch, told, dir: dir.path, [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose]() };
+  const { telemetry, calls } = createRecordingTelemetry();
+  const open = (pollMs = 10) => openPolicySource({ file, strict: false, telemetry, pollMs });
+  return {
+    file,
+    open,
+    watch: telemetry,
+    told: calls,
+    dir: dir.path,
+    [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
+  };
 }
 
 test('reloads a file that is changed, replaced or relinked', async () => {
@@ -66,7 +73,7 @@ test('waits until a file is completely written, even if its first part is a vali
   assert.equal(getLevel(source), 'Request');
   await advanceOneSecond();
   assert.equal(getLevel(source), 'Metadata');
-  const loads = fixture.told.filter(({ what }) => what === 'policyLoaded').map(({ fields }) => fields);
+  const loads = fixture.told.filter(({ method }) => method === 'policyLoaded').map(({ fields }) => fields);
   assert.deepEqual(
     loads,
     [1, 2].map((rules) => ({ rules, warnings: [] })),
@@ -82,7 +89,7 @@ async function replaceFile(file: string, text: string): Promise<void> {
 test('keeps the current policy while the file is invalid or missing', async () => {
   await using fixture = await prepare();
   await using source = fixture.open();
-  const countRefusals = () => fixture.told.filter(({ what }) => what === 'policyRefused').length;
+  const countRefusals = () => fixture.told.filter(({ method }) => method === 'policyRefused').length;
   await replaceFile(fixture.file, 'rules: []');
   await waitFor('the refusal', () => countRefusals() === 1);
   assert.equal(getLevel(source), 'Request');
@@ -97,7 +104,7 @@ test('keeps the current policy while the file is invalid or missing', async () =
 test('reports an inaccessible file once, and keeps the current policy until the file is valid', async () => {
   await using fixture = await prepare();
   await using source = fixture.open();
-  const countRefusals = () => fixture.told.filter(({ what }) => what === 'policyRefused').length;
+  const countRefusals = () => fixture.told.filter(({ method }) => method === 'policyRefused').length;
   await symlink(fixture.file, `${fixture.file}.loop`);
   await rename(`${fixture.file}.loop`, fixture.file);
   await waitFor('the refusal', () => countRefusals() === 1);
@@ -123,7 +130,7 @@ test('does not reload a touched file whose contents are unchanged', async () => 
   await using source = fixture.open(3_600_000);
   await utimes(fixture.file, 1, 1);
   assert.equal(source.reload(), false);
-  assert.equal(fixture.told.filter(({ what }) => what === 'policyLoaded').length, 1);
+  assert.equal(fixture.told.filter(({ method }) => method === 'policyLoaded').length, 1);
 });
 
 test('refuses to start if the policy is invalid or missing', async () => {
@@ -135,7 +142,7 @@ test('refuses to start if the policy is invalid or missing', async () => {
 
 test('without a file everything is recorded at Metadata', async () => {
   await using fixture = await prepare();
-  await using source = openPolicySource({ file: undefined, strict: true, watch: fixture.watch });
+  await using source = openPolicySource({ file: undefined, strict: true, telemetry: fixture.watch });
   assert.deepEqual(source.evaluate(request), { level: 'Metadata', omitStages: [], omitManagedFields: false });
 });
 
@@ -143,7 +150,12 @@ test('health reports a refused policy until a valid file is back, even the same 
   await using fixture = await prepare();
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const flows = createMetrics('pillar-api');
-  await using _source = openPolicySource({ file: fixture.file, strict: false, watch: fixture.watch, flows });
+  await using _source = openPolicySource({
+    file: fixture.file,
+    strict: false,
+    telemetry: fixture.watch,
+    flows,
+  });
   const errorsAfterCheck = async () => {
     t.mock.timers.tick(10_000);
     await nextTurn();

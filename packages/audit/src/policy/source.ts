@@ -23,7 +23,7 @@ export type PolicySourceOptions = {
   file: string | undefined;
   /** Treats warnings as errors. */
   strict: boolean;
-  watch: Pick<AuditTelemetry, 'policyLoaded' | 'policyRefused'>;
+  telemetry: Pick<AuditTelemetry, 'policyLoaded' | 'policyRefused'>;
   /** Tells `colonnade health` while the file is unusable. */
   flows?: Flows;
   pollMs?: number;
@@ -54,11 +54,11 @@ export const DEFAULT_POLICY: AuditPolicy = {
  * @throws ColonnadeError `misconfigured` if the initial policy cannot be loaded
  */
 export function openPolicySource(options: PolicySourceOptions): PolicySource {
-  const { file, strict, watch, flows, pollMs = 1000 } = options;
+  const { file, strict, telemetry, flows, pollMs = 1000 } = options;
   if (file === undefined) return openDefaultSource();
   let loadedFingerprint = readFingerprint(file);
   let text = read(file);
-  let evaluator = load(text, strict, watch, file);
+  let evaluator = load(text, strict, telemetry, file);
 
   const reload = (): boolean => {
     try {
@@ -66,10 +66,10 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
       const currentText = read(file);
       if (currentText.equals(text)) return false;
       text = currentText;
-      evaluator = load(currentText, strict, watch, file);
+      evaluator = load(currentText, strict, telemetry, file);
       return true;
     } catch (error) {
-      watch.policyRefused({ error });
+      telemetry.policyRefused({ error });
       return false;
     }
   };
@@ -86,7 +86,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     everyMs: pollMs,
     waitsFirst: true,
     run: poll,
-    logFailure: (error) => watch.policyRefused({ error }),
+    logFailure: (error) => telemetry.policyRefused({ error }),
   });
   const fileWatcher = watchFiles(flows, [[file, () => load(read(file), strict, noopAuditTelemetry, file)]]);
   const onSignal = () => void reload();
@@ -116,7 +116,7 @@ function openDefaultSource(): PolicySource {
   };
 }
 
-function load(text: Buffer, strict: boolean, telemetry: PolicySourceOptions['watch'], file: string) {
+function load(text: Buffer, strict: boolean, telemetry: PolicySourceOptions['telemetry'], file: string) {
   try {
     const { policy, warnings } = loadPolicy(text, { strict });
     telemetry.policyLoaded({ rules: policy.rules.length, warnings });

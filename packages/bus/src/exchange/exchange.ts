@@ -34,15 +34,15 @@ import { watchPeers } from './peers.ts';
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
   InboxSettings & {
     key: string;
-    admit: AuthenticateClient;
+    authenticate: AuthenticateClient;
     /** Undefined leaves all publications to the other instances. */
-    take: ((publication: Publication) => void) | undefined;
+    onPublication: ((publication: Publication) => void) | undefined;
     fitness: FitnessStatus | undefined;
   };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
 export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
-export type Inbox = ReturnType<Exchange['inboxOf']>;
+export type Inbox = ReturnType<Exchange['getInbox']>;
 
 const TIMEOUT_MS = 5000;
 const DRAIN_MS = 1000;
@@ -56,7 +56,7 @@ export async function connectExchange(options: ExchangeOptions) {
   await using stack = new AsyncDisposableStack();
   const open = async (account: InternalAccount) => {
     const nkeySeed = Buffer.from(deriveUserKey(options.key, account).getSeed()).toString();
-    const loginOptions = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: TIMEOUT_MS } as const;
+    const loginOptions = { user: 'pillar-api', name: 'pillar-api', nkeySeed, timeoutMs: TIMEOUT_MS } as const;
     const accountConnection = await openConnection({
       ...options,
       ...loginOptions,
@@ -66,17 +66,18 @@ export async function connectExchange(options: ExchangeOptions) {
   };
   const connection = await open('EXCHANGE');
   const watch = watchConnection(connection, options);
-  stack.defer(watch.expectEnd);
+  stack.defer(watch.expectClose);
   await checkServer(connection, options.logger, EXCHANGE_PAYLOAD_BYTES);
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: TIMEOUT_MS });
   const subscribeOn = (target: NatsConnection, subscribe: () => Subscription) =>
     subscribeWhileHealthy(subscribe, options.fitness, () => !target.isClosed());
-  const { take } = options;
-  const publications = take && subscribeOn(connection, () => servePublications(connection, take));
+  const { onPublication } = options;
+  const publications =
+    onPublication && subscribeOn(connection, () => servePublications(connection, onPublication));
   forwardDelayedNaks(connection);
-  subscribeOn(auth, () => serveLogins(auth, options.key, options.admit));
+  subscribeOn(auth, () => serveLogins(auth, options.key, options.authenticate));
   const watchInbox = watchInboxes(connection);
   const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection, auth].map(confirmSubscriptions));
@@ -89,7 +90,7 @@ export async function connectExchange(options: ExchangeOptions) {
     heartbeat,
     joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
-    stopTaking: (): Promise<void> =>
+    drainPublications: (): Promise<void> =>
       withTimeout(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(
         (err: unknown) => {
           // Events that never arrive cannot be counted.
@@ -100,7 +101,7 @@ export async function connectExchange(options: ExchangeOptions) {
       ),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
-    inboxOf(service: string) {
+    getInbox(service: string) {
       const context = buildInboxContext(connection, manager, service);
       return {
         ...createInboxWriter(context),
@@ -119,7 +120,7 @@ export async function connectExchange(options: ExchangeOptions) {
         .map((name) => name.slice(INBOX_PREFIX.length));
     },
     /** For each inbox, lists the servers that are missing a copy. Skips new inboxes, which may still be replicating. */
-    async listCopies(): Promise<{ behind: string[] }[]> {
+    async listReplicaStatus(): Promise<{ behind: string[] }[]> {
       const inboxes = (await Array.fromAsync(manager.streams.list())).filter(isOwnInbox);
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;
       return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachableReplicas(inbox) }));

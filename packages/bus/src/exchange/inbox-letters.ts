@@ -26,7 +26,7 @@ export function createInboxDeadLetters(
   /** At the last check, every event up to this one was acknowledged or out of attempts. */
   let settledSeq = 0;
   return {
-    readDead: async (afterSeq: number, limit: number) =>
+    readDeadLetters: async (afterSeq: number, limit: number) =>
       (await read(subjects.dead, afterSeq, limit)).map((letter) => ({
         ...letter,
         reason: letter.headers?.get(REASON_HEADER) || undefined,

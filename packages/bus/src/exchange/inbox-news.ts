@@ -23,22 +23,22 @@ const ADVISORIES: Readonly<Record<string, InboxAdvisory>> = {
 export function watchInboxes(
   connection: NatsConnection,
 ): (service: string, onAdvisory: Listener) => Disposable {
-  const listeners = new Set<{ stream: string; hear: Listener }>();
+  const listeners = new Set<{ stream: string; onAdvisory: Listener }>();
   for (const [subject, advisory] of Object.entries(ADVISORIES))
     connection.subscribe(`$JS.EVENT.ADVISORY.${subject}`, {
       callback(error, message) {
         if (error !== null) return;
         const streamName = message.subject.split('.')[5];
-        for (const { stream, hear: onAdvisory } of listeners) if (stream === streamName) onAdvisory(advisory);
+        for (const { stream, onAdvisory } of listeners) if (stream === streamName) onAdvisory(advisory);
       },
     });
   void (async () => {
     for await (const { type } of connection.status())
       if (type === 'disconnect' || type === 'reconnect')
-        for (const { hear: onAdvisory } of listeners) onAdvisory('reset');
+        for (const { onAdvisory } of listeners) onAdvisory('reset');
   })();
   return (service, onAdvisory) => {
-    const listener = { stream: `${INBOX_PREFIX}${service}`, hear: onAdvisory };
+    const listener = { stream: `${INBOX_PREFIX}${service}`, onAdvisory };
     listeners.add(listener);
     return { [Symbol.dispose]: () => void listeners.delete(listener) };
   };

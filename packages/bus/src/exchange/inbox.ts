@@ -123,7 +123,7 @@ export function createInboxWriter({ connection, manager, client, stream, service
      * Returns the inbox's event and dead letter counts, and the subscription it belongs to. Recreating an inbox changes
      * its `incarnation`.
      */
-    async readFill() {
+    async readUsage() {
       const { state, config } = await manager.streams.info(stream, { subjects_filter: '>' });
       const [events = 0, dead = 0] = [state.subjects?.[subjects.event], state.subjects?.[subjects.dead]];
       return {
@@ -210,7 +210,7 @@ export function createInboxReader({ connection, manager, stream, service, subjec
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs, signal);
     },
     /** Makes events that never reached the subscriber due again at once. The server still counts the attempt. */
-    giveBack: requeue,
+    requeue,
     /** Reads the first event after `afterSeq` that was delivered but not acknowledged, without using up an attempt. */
     async peekUnacknowledged(afterSeq: number) {
       const { delivered } = await manager.consumers.info(stream, service);
@@ -224,7 +224,7 @@ export function createInboxReader({ connection, manager, stream, service, subjec
       return { seq: event.seq, receipt: `1.${event.seq}.0.0.0`, attempt: 0, payload: event.payload };
     },
     /** Restarts the acknowledgement timer while the subscriber is still working on the event. */
-    prolong: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
+    extendAckDeadline: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
     /**
      * Ignores receipts for events that this inbox has not delivered, such as after a restore, because the server would
      * never confirm them.

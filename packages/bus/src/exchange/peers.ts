@@ -29,7 +29,7 @@ type Peers = {
    * Counts this instance among those that deliver events, until the result is disposed of. Turns are numbered from zero
    * and dealt out evenly. Instances can briefly disagree about them, so a turn does not replace a lease.
    */
-  joinDeliverers(): Disposable & { isOurTurn(slot: number): boolean };
+  joinDeliverers(): Disposable & { ownsSlot(slot: number): boolean };
 };
 
 export function watchPeers({ connection, auth, system }: Connections, logger: BusLogger): Peers {
@@ -85,7 +85,7 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
     joinDeliverers() {
       announce(true);
       return {
-        isOurTurn: (slot) => [self, ...deliverers.keys()].sort()[slot % (deliverers.size + 1)] === self,
+        ownsSlot: (slot) => [self, ...deliverers.keys()].sort()[slot % (deliverers.size + 1)] === self,
         [Symbol.dispose]: () => announce(false),
       };
     },

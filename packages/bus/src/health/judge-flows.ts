@@ -50,7 +50,7 @@ export function checkFlows(
 export function checkFlowStates(states: readonly ObservedFlow[]): HealthFinding[] {
   const groups = Map.groupBy(states, (flow) =>
     // A flow whose wording names no subject gets one finding for each service instead.
-    getFlowDefinition(flow.name).what.includes('@')
+    getFlowDefinition(flow.name).label.includes('@')
       ? `${flow.name} ${flow.about}`
       : `${flow.name} ${flow.service}`,
   );
@@ -110,16 +110,16 @@ function buildFindings(
 ): HealthFinding[] {
   const [first] = flows;
   if (first === undefined) return [];
-  const { what, advice, remedies, urgent } = getFlowDefinition(first.name);
+  const { label, advice, remedies, urgent } = getFlowDefinition(first.name);
   const remedy = remedies?.find(([cause]) => cause.test(reason))?.[1];
   const fillInSubject = (text: string) => text.replaceAll('@', () => first.about);
-  const subjects = what.includes('@') ? '' : formatNames(flows.map((flow) => flow.about));
+  const subjects = label.includes('@') ? '' : formatNames(flows.map((flow) => flow.about));
   const hosts = formatNames(flows.map(({ host }) => host));
   const services = formatNames(flows.map(({ service }) => service));
   const source = hosts && `Reported by ${services} on ${hosts}${subjects && ` for ${subjects}`}.`;
   const problem = {
     urgency: urgent?.includes(rule) ? 'now' : 'soon',
-    title: fillInSubject(what) + outcome,
+    title: fillInSubject(label) + outcome,
     detail: [reason, source, fillInSubject(advice), remedy].filter(Boolean).join(' '),
   } as const;
   return [{ check: rule, part: findResponsiblePart(first), about, problem }];
@@ -128,8 +128,8 @@ function buildFindings(
 function findResponsiblePart({ name, about, service }: ObservedFlow): PartName | undefined {
   if (name === 'reader') return getReaderPart(about);
   if (name === 'audit_backend') return getReaderPart(`${AUDIT_STREAM}/${about}`);
-  const { part, what } = getFlowDefinition(name);
-  return part ?? (what.includes('@') ? undefined : (service as PartName));
+  const { part, label } = getFlowDefinition(name);
+  return part ?? (label.includes('@') ? undefined : (service as PartName));
 }
 
 function describeLastError(flows: readonly ObservedFlow[]): string {
@@ -149,7 +149,7 @@ function formatNames(names: readonly (string | undefined)[]): string {
 function getFlowDefinition(name: string): FlowDefinition {
   return (
     DEFINITIONS[name] ?? {
-      what: `Items of the flow ${name}`,
+      label: `Items of the flow ${name}`,
       item: 'item',
       advice: 'The log has the details.',
     }

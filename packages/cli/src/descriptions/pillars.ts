@@ -39,9 +39,9 @@ function describeValue(
   const isShort = inline.length <= MAX_INLINE_CHARS;
   const fields = {
     pillar: name,
-    target: TARGET_COLUMN.of(pillar),
+    target: TARGET_COLUMN.format(pillar),
     value: isShort ? inline : undefined,
-    secret: SECRET_COLUMN.of(pillar),
+    secret: SECRET_COLUMN.format(pillar),
     hidden: hidden || undefined,
     ...extraFields,
   };

@@ -173,7 +173,7 @@ async function showPlan(
 ): Promise<number> {
   // Markdown is posted where people without access to the estate can read it.
   const shouldConceal = options.format === 'markdown' ? createConcealPredicate(plan, files) : undefined;
-  const view = buildPlanView(plan, { values: !options['no-values'], conceals: shouldConceal });
+  const view = buildPlanView(plan, { values: !options['no-values'], shouldConceal });
   if (json) await out.json(toPlanJson(plan, { values: !options['no-values'] }));
   else await out.line(options.format === 'markdown' ? formatPlanMarkdown(view) : formatPlanText(view));
   const worst = Object.entries(EXIT_BY_PROBLEM).find(([code]) =>

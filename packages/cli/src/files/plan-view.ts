@@ -45,7 +45,7 @@ type ChangeFormatter = (sides: ChangeSides, path?: string) => { text: string; di
 /** Whether to leave out the values of a pillar's row, because they may be secrets. */
 export type ConcealPredicate = (row: ChangeSides & { path: string }) => boolean;
 /** `proposal` is the ID with which its proposed secrets are revealed. */
-type ViewOptions = { values: boolean; conceals?: ConcealPredicate | undefined; proposal?: string };
+type ViewOptions = { values: boolean; shouldConceal?: ConcealPredicate | undefined; proposal?: string };
 
 const MAX_COLUMN_WIDTH = 40;
 const COLORS = { removed: 'red', added: 'green', note: 'dim', context: undefined } as const;
@@ -77,11 +77,11 @@ export function getPlanWarning(review: readonly ReviewSection[]): string | undef
 /** Formats the sections of a review as lines of text. */
 export function formatReviewSections(
   review: readonly ReviewSection[],
-  { values, conceals, proposal }: ViewOptions,
+  { values, shouldConceal, proposal }: ViewOptions,
 ): PlanView['sections'] {
   const formatSides: ChangeFormatter = (sides, path) => {
     if (!values) return { text: '', diff: [] };
-    if (path !== undefined && conceals?.({ ...sides, path }))
+    if (path !== undefined && shouldConceal?.({ ...sides, path }))
       return { text: '(not shown: looks like a secret)', diff: [] };
     const view = buildChangeView(sides);
     return { text: formatInlineChange(view), diff: view.inline === undefined ? view.lines : [] };
@@ -106,10 +106,10 @@ export function formatReviewSections(
     diffs.add(JSON.stringify([formatted.cells[1], formatted.diff]));
     return formatted;
   };
-  return review.map(({ id, title, rows, more }) => ({
+  return review.map(({ id, title, rows, omittedCount }) => ({
     title: id === 'proposed' ? 'To see the proposed secrets' : title,
     lines: alignRows(rows.map(formatRow)),
-    more,
+    more: omittedCount,
   }));
 }
 
@@ -125,14 +125,20 @@ function formatRecordRow(
   };
 }
 
-function formatEffectRow({ path, env, who, sides, remark }: EffectRow, formatSides: ChangeFormatter): Row {
+function formatEffectRow(
+  { path, env, affected, sides, remark }: EffectRow,
+  formatSides: ChangeFormatter,
+): Row {
   const location = `${escapeName(path)}${env === undefined ? '' : ` (in ${escapeName(env)})`}`;
   if (sides === undefined)
-    return { cells: [`! ${location}`, escapeLine(remark ?? ''), describeAffectedMinions(who)], diff: [] };
+    return {
+      cells: [`! ${location}`, escapeLine(remark ?? ''), describeAffectedMinions(affected)],
+      diff: [],
+    };
   const sign = sides.before === undefined ? '+' : sides.after === undefined ? '-' : '~';
   const { text, diff } = formatSides(sides, path);
   const description = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
-  return { cells: [`${sign} ${location}`, description, describeAffectedMinions(who)], diff };
+  return { cells: [`${sign} ${location}`, description, describeAffectedMinions(affected)], diff };
 }
 
 function summarizePlan(

@@ -122,10 +122,10 @@ async function reportSuspectedSecrets(
   const isInFiles = createSuspectMatcher(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
     records.flatMap((record) => findSuspectedSecrets(record, settings)),
-    (suspect) => (suspect.named === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
+    (suspect) => (suspect.secretKeyPath === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
   );
   for (const warning of new Set(allowed.map(describeStoredSuspect))) out.note(`warning: ${warning}`);
-  const paths = [...new Set(refused.flatMap(({ named }) => named ?? []))].sort();
+  const paths = [...new Set(refused.flatMap(({ secretKeyPath }) => secretKeyPath ?? []))].sort();
   if (paths.length === 0) return false;
   out.note(
     `Nothing was written, because ${formatQuantity(paths.length, 'plain value looks', 'plain values look')} like a secret.`,

@@ -186,7 +186,7 @@ export async function sendFiles(
   apply?: { confirm: string | undefined },
 ): Promise<LocatedPlan & Plan> {
   using progress = createProgress();
-  progress.say(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
+  progress.update(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
   const body = Readable.toWeb(
     Readable.from(encodeRecordLines(files, commits), { objectMode: false }),
   ) as ReadableStream<Uint8Array>;

@@ -20,7 +20,10 @@ import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
 const pillar = (name: string, value: object) =>
   ({ kind: 'pillar', name, form: fromPlain(value) }) as FileRecord;
 const findSuspectPaths = (name: string, value: object, not_secret: string[] = []) =>
-  findSuspectedSecrets(pillar(name, value), { not_secret }).map(({ path, named }) => [path, named]);
+  findSuspectedSecrets(pillar(name, value), { not_secret }).map(({ path, secretKeyPath }) => [
+    path,
+    secretKeyPath,
+  ]);
 
 test('the CLI guesses the same secrets as the Salt export', () => {
   const file = new URL('../../../../infra/salt/test/secret-guesses.json', import.meta.url);
@@ -116,7 +119,7 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
   };
   const records = [{ record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', line: () => 1 }];
   const shouldConceal = createConcealPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
-  const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, conceals: shouldConceal }));
+  const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
   assert.equal(markdown.match(/not shown: looks like a secret/gu)?.length, 4);
   assert.match(markdown, /"listed-1" -> "listed-2".*1 -> 2.*shop-1/su);
@@ -154,9 +157,7 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     [['generated', 'estate/collections/shop.yaml', 4]],
   );
   const shouldConceal = createConcealPredicate(plan, files);
-  const markdown = formatPlanMarkdown(
-    buildPlanView({ ...plan, problems }, { values: true, conceals: shouldConceal }),
-  );
+  const markdown = formatPlanMarkdown(buildPlanView({ ...plan, problems }, { values: true, shouldConceal }));
   assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
@@ -171,7 +172,7 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     );
   const allowedView = buildPlanView(plan, {
     values: true,
-    conceals: createConcealPredicate(plan, droppingFiles),
+    shouldConceal: createConcealPredicate(plan, droppingFiles),
   });
   assert.doesNotMatch(formatPlanMarkdown(allowedView), /hunter/u);
   assert.deepEqual(

@@ -11,7 +11,7 @@ export type SuspectedSecret = {
   /** The keys within the pillar. `*` represents any list item. */
   field: string[];
   /** The path up to the first key that plainly names a secret, if there is one. */
-  named: string | undefined;
+  secretKeyPath: string | undefined;
 };
 
 /** The only keys that stop a pull. They are unchanged since 0.3, so a sharper guess cannot block an estate. */
@@ -24,20 +24,15 @@ export function findSuspectedSecrets(
 ): SuspectedSecret[] {
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
   if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS_PILLAR) return [];
-  return findSuspectedScalars([record.name], record.form).flatMap(({ steps, exact, text }) => {
+  return findSuspectedScalars([record.name], record.form).flatMap(({ steps, exactSteps, text }) => {
     const keys = [record.name, ...steps];
     const paths = keys.map((_, length) => formatReference(record.name, steps.slice(0, length)));
-    const spellings = [exact, steps.filter((step) => step !== '*')].flatMap((variant) =>
+    const spellings = [exactSteps, steps.filter((step) => step !== '*')].flatMap((variant) =>
       variant.map((_, index) => formatReference(record.name, variant.slice(0, index + 1))),
     );
     if ([...paths, ...spellings].some((path) => isListedAsNotSecret(path, settings))) return [];
     const secretKeyPath = paths[keys.findIndex((key) => SECRET_KEY_PATTERN.test(String(key)))];
-    return {
-      path: formatReference(record.name, steps),
-      text,
-      field: steps.map(String),
-      named: secretKeyPath,
-    };
+    return { path: formatReference(record.name, steps), text, field: steps.map(String), secretKeyPath };
   });
 }
 

@@ -52,7 +52,11 @@ type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
 export function listUnsealedProblems(plan: LocatedPlan, files: Files): LocatedPlan['problems'] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => !isAllowed)
-    .map(({ code, place, field }) => ({ code, ...place, detail: describeUnsealedValue({ path: field }) }));
+    .map(({ code, location, field }) => ({
+      code,
+      ...location,
+      detail: describeUnsealedValue({ path: field }),
+    }));
 }
 
 /** Returns a note for each other plain value that replaces a secret. */
@@ -96,7 +100,7 @@ function listUnsealed({ changes = [], problems }: LocatedPlan, { folder, records
         file: path.join(folder, source.file),
         line: source.line(field.map(String)),
       };
-      return [{ code, place: location, scope: row.scope, field: fullPath, isAllowed }];
+      return [{ code, location, scope: row.scope, field: fullPath, isAllowed }];
     });
   });
 }

@@ -37,7 +37,7 @@ type ImportJob = {
   /** The keys of the events not yet found in Colonnade's log. */
   missing: Set<string>;
   signal: AbortSignal;
-  say(progress: string): void;
+  reportProgress(progress: string): void;
   note(text: string): void;
 };
 
@@ -88,7 +88,7 @@ export const auditImportCommand = defineCommand({
       log: resolveAuditLogPath(options, env),
       missing: new Set(),
       signal,
-      say: progress.say,
+      reportProgress: progress.update,
       note: out.note,
     };
     const startMs = Date.now();
@@ -147,7 +147,7 @@ async function collectKeys(job: ImportJob, isWanted: (event: ParsedEvent) => boo
       throw usageError(
         `more than ${LIMITS.auditImportEvents} events: specify fewer files, or use --since and --until`,
       );
-    job.say(`${job.missing.size} events read`);
+    job.reportProgress(`${job.missing.size} events read`);
   }
   return unreadable;
 }
@@ -157,7 +157,7 @@ async function removeLoggedEvents(job: ImportJob, options: FindEventsOptions): P
     job.signal.throwIfAborted();
     job.missing.delete(getEventKey(event));
     if (job.missing.size === 0) return;
-    job.say(`looking for ${job.missing.size} events in ${file}`);
+    job.reportProgress(`looking for ${job.missing.size} events in ${file}`);
   }
 }
 
@@ -187,7 +187,7 @@ async function sendMissingEvents(
     for (const { item, status } of sendResult?.refused ?? [])
       job.note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
     processedCount += batch.length;
-    job.say(`${processedCount} of ${job.missing.size} missing events`);
+    job.reportProgress(`${processedCount} of ${job.missing.size} missing events`);
   }
   return summary;
 }
@@ -225,7 +225,7 @@ function createSender({ note }: ImportJob, poster: ReloadingWebhookClient): Send
     initialBackoffMs: 500,
     trustsEmptyList: true,
     onFailure,
-    onAnswer() {},
+    onResponse() {},
     onSuccess() {},
   });
 }
@@ -243,7 +243,7 @@ async function waitForLog(job: ImportJob, startMs: number, waitMs: number): Prom
     });
     return job.missing.size === 0;
   };
-  if (job.missing.size > 0 && waitMs > 0) await poll({ limitMs: waitMs + 500, pause: 500 }, isLogged);
+  if (job.missing.size > 0 && waitMs > 0) await poll({ timeoutMs: waitMs + 500, pause: 500 }, isLogged);
   if (job.missing.size > 0)
     job.note(
       `${job.missing.size} events have not reached ${job.log}: check "colonnade status", "colonnade audit dead" and --policy`,
@@ -270,7 +270,7 @@ async function printImportSummary(
 ): Promise<void> {
   const columns = (['time', 'audit_id', 'stage', 'user', 'verb', 'uri'] as const).map((name) => ({
     title: name.toUpperCase().replace('_', ' '),
-    of: (row: Row) => row[name],
+    format: (row: Row) => row[name],
   }));
   if (rows.length > 0) await out.table<Row>(columns).add(rows);
   if (result.missing > rows.length)

@@ -71,21 +71,21 @@ export function isWrite(event: ParsedEvent): boolean {
 
 const TIME: Column<ParsedEvent> = {
   title: 'TIME',
-  of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, ''),
+  format: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, ''),
 };
-const USER: Column<ParsedEvent> = { title: 'USER', of: formatUser };
+const USER: Column<ParsedEvent> = { title: 'USER', format: formatUser };
 const AUDIT_ID: Column<ParsedEvent> = {
   title: 'AUDIT ID',
-  of: ({ annotations, auditID }) => String(asRecord(annotations)[AUDIT_PART_OF] ?? auditID),
+  format: ({ annotations, auditID }) => String(asRecord(annotations)[AUDIT_PART_OF] ?? auditID),
 };
 
 /** The table for a pipe and for CSV. Scripts compare its cells. */
 export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
-  { title: 'VERB', of: ({ verb }) => String(verb) },
-  { title: 'OBJECT', of: formatObjectWithMinion },
-  { title: 'RESULT', of: formatResult },
+  { title: 'VERB', format: ({ verb }) => String(verb) },
+  { title: 'OBJECT', format: formatObjectWithMinion },
+  { title: 'RESULT', format: formatResult },
   AUDIT_ID,
 ];
 
@@ -93,9 +93,9 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
 export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
-  { title: 'STATUS', of: formatStatus },
+  { title: 'STATUS', format: formatStatus },
   AUDIT_ID,
-  { title: 'WHAT', of: describeEvent },
+  { title: 'WHAT', format: describeEvent },
 ];
 
 /**

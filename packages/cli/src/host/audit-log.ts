@@ -56,7 +56,7 @@ export const auditFindCommand = defineCommand({
     ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what Ann revealed this week'],
     ['audit find --log audit.log --resource pillars --name motd --json', 'everything about one pillar'],
   ],
-  async run({ out, env, json, csv, isForPerson, signal }, { options }) {
+  async run({ out, env, json, csv, isHumanReadable, signal }, { options }) {
     using progress = createProgress();
     let matchCount = 0;
     let hasSkipped = false;
@@ -67,7 +67,7 @@ export const auditFindCommand = defineCommand({
     const query = parseAuditQuery(options, Date.now());
     const records = findEvents(resolveAuditLogPath(options, env), query, { onSkipped });
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
-    const table = out.table(isForPerson ? SENTENCE_COLUMNS : REQUEST_COLUMNS);
+    const table = out.table(isHumanReadable ? SENTENCE_COLUMNS : REQUEST_COLUMNS);
     const rows: ParsedEvent[] = [];
     try {
       for await (const { file, line, event } of isTable || options.writes
@@ -76,7 +76,7 @@ export const auditFindCommand = defineCommand({
         signal.throwIfAborted();
         if (options.writes && !isWrite(event)) continue;
         matchCount += 1;
-        if (!out.isTerminal) progress.say(`${matchCount} records, now in ${file}`);
+        if (!out.isTerminal) progress.update(`${matchCount} records, now in ${file}`);
         if (!isTable) await (json ? out.line(line) : printAuditStage(out, event));
         else if (rows.push(event) === ROWS_PER_BATCH) await table.add(rows.splice(0));
       }

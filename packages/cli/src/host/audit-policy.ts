@@ -56,12 +56,12 @@ const checkCommand = defineCommand({
     let eventCount = 0;
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
-      const { at, stages } = decide(toAuditRequest(event));
-      const row = rules.at(at) as (typeof rules)[number];
+      const { ruleIndex, stages } = decide(toAuditRequest(event));
+      const row = rules.at(ruleIndex) as (typeof rules)[number];
       row.events += 1;
       if (stages.includes(event.stage)) row.recorded += 1;
       eventCount += 1;
-      progress.say(`${eventCount} events`);
+      progress.update(`${eventCount} events`);
     }
     progress[Symbol.dispose]();
     if (json) await out.json(fromPlain({ warnings, rules }));
@@ -69,7 +69,7 @@ const checkCommand = defineCommand({
       const counts = options.event.length === 0 ? [] : (['events', 'recorded'] as const);
       const columns = (['rule', 'level', ...counts, 'matches'] as const).map((name) => ({
         title: name.toUpperCase(),
-        of: (row: (typeof rules)[number]) => String(row[name]),
+        format: (row: (typeof rules)[number]) => String(row[name]),
       }));
       await out.table(columns).add(rules);
       for (const warning of warnings) out.note(`warning: ${warning}`);
@@ -94,8 +94,8 @@ const explainCommand = defineCommand({
     for (const warning of warnings) out.note(`warning: ${warning}`);
     const decide = createDecider(policy);
     const printDecision = (request: AuditAttributes, extraFields = {}) => {
-      const { at, stages } = decide(request);
-      const result = { ...extraFields, ...describeRule(policy, at), stages };
+      const { ruleIndex, stages } = decide(request);
+      const result = { ...extraFields, ...describeRule(policy, ruleIndex), stages };
       if (json) return out.json(fromPlain(result));
       return out.fields(
         Object.entries(result).map(([name, value]) => [name, [value].flat().join(', ') || '-']),
@@ -119,12 +119,14 @@ const explainCommand = defineCommand({
 export const AUDIT_POLICY_COMMANDS = [checkCommand, explainCommand];
 
 /** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */
-function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at: number; stages: string[] } {
+function createDecider(
+  policy: AuditPolicy,
+): (request: AuditAttributes) => { ruleIndex: number; stages: string[] } {
   const [findRule, { evaluate }] = [compileRuleFinder(policy.rules), compilePolicy(policy)];
   return (request) => {
     const { level, omitStages } = evaluate(request);
     return {
-      at: findRule(request),
+      ruleIndex: findRule(request),
       stages: AUDIT_STAGES.filter((stage) => level !== 'None' && !omitStages.includes(stage)),
     };
   };

@@ -71,7 +71,7 @@ export const auditReplayCommand = defineCommand({
     ],
     ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'count the records'],
   ],
-  async run({ out, env, json, isForPerson, signal }, { options }) {
+  async run({ out, env, json, isHumanReadable, signal }, { options }) {
     const maxAttempts = parseIntegerOption('tries', options.tries ?? '5');
     const limits = { ...LIMITS, truncate: options.truncate };
     using poster = createReloadingWebhookClient(options['webhook-config'], () => {});
@@ -85,7 +85,7 @@ export const auditReplayCommand = defineCommand({
       throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
       trustsEmptyList: true,
-      onAnswer: () => {},
+      onResponse: () => {},
       onSuccess: () => {},
       onFailure: (error: ColonnadeError, attempt: number) => {
         out.note(`try ${attempt}: ${error.message}`);
@@ -121,7 +121,7 @@ export const auditReplayCommand = defineCommand({
       result.sent += batch.length - sendResult.refused.length;
       const last = batch.at(-1);
       result.last = last === undefined ? result.last : `${last.time} ${last.auditID}`;
-      progress.say(`${result.sent} records sent`);
+      progress.update(`${result.sent} records sent`);
     }
     progress[Symbol.dispose]();
     const { range } = selection;
@@ -129,7 +129,7 @@ export const auditReplayCommand = defineCommand({
       range === undefined ? [] : await findMissingSequences(resolveAuditLogPath(options, env), range);
     for (const { from, to } of missing) out.note(`sequences ${from} to ${to} are not in the log`);
     if (json) await out.json(fromPlain(result));
-    else if (isForPerson) {
+    else if (isHumanReadable) {
       const { sent, ...rest } = result;
       const details = describeRecord(fromPlain(rest) as ValueObject);
       await printDescription(out, { sentences: [`Sent ${formatQuantity(sent, 'record')}`], ...details });

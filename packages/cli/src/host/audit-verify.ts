@@ -21,12 +21,12 @@ export const auditVerifyCommand = defineCommand({
   async run(session, { options }) {
     const file = resolveAuditLogPath(options, session.env);
     using progress = createProgress();
-    progress.say('reading the anchors');
+    progress.update('reading the anchors');
     const anchors = options.offline ? undefined : await readAnchors(session);
     // Read the anchors before verifying. The log keeps growing, so it may then be ahead of the last anchor, but never
     // behind it.
     if (anchors === undefined || anchors.length === 0) await listReadableLogParts(file);
-    progress.say(`checking the hash chain of ${file}`);
+    progress.update(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
     const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
     const fault = verification.fault ?? findDeletion(file, verification);
@@ -87,8 +87,8 @@ function describeViolation({ what, file, line, seq, detail }: ChainViolation): s
 /** Returns undefined if NATS is unavailable, because the hash chain is still worth checking without anchors. */
 async function readAnchors(session: Session): Promise<AuditAnchor[] | undefined> {
   try {
-    await using inspector = await session.inspector();
-    return await inspector.anchors();
+    await using inspector = await session.openInspector();
+    return await inspector.readAnchors();
   } catch (error) {
     if (!(error instanceof ColonnadeError)) throw error;
     session.out.note(`the anchors were not checked: ${error.message}`);

@@ -39,10 +39,10 @@ export const busCredsCommand = defineCommand({
       return await out.json(fromPlain({ users, nkeys_conf: file }));
     }
     const table = out.table<UserCredentials>([
-      { title: 'USER', of: ({ user }) => user },
-      { title: 'PUBLIC KEY', of: ({ publicKey }) => publicKey },
-      { title: 'SEED', of: (row) => row.file },
-      { title: 'MADE', of: ({ made }) => (made ? 'now' : 'before') },
+      { title: 'USER', format: ({ user }) => user },
+      { title: 'PUBLIC KEY', format: ({ publicKey }) => publicKey },
+      { title: 'SEED', format: (row) => row.file },
+      { title: 'MADE', format: ({ made }) => (made ? 'now' : 'before') },
     ]);
     await table.add(creds);
     out.note(`public keys for nats-server: ${file}`);

@@ -16,20 +16,24 @@ import { readCsvTable } from './csv-table.ts';
 type Cells = Readonly<Record<string, string | undefined>>;
 type LineFinding = { line: number; reason: string };
 type Warn = (reason: string) => void;
-/** A type of table. `recordOf` returns undefined to skip a row. */
+/** A type of table. `toRecord` returns undefined to skip a row. */
 type TableKind = {
-  needs: readonly string[];
-  takes: readonly string[];
-  recordOf(cells: Cells, warn: Warn): ValueObject | undefined;
+  requiredColumns: readonly string[];
+  optionalColumns: readonly string[];
+  toRecord(cells: Cells, warn: Warn): ValueObject | undefined;
 };
 
 /** The columns match the output of `pillar list`, `minion list` and `collection list`. */
 const TABLE_KINDS: readonly TableKind[] = [
-  { needs: ['target', 'name', 'value'], takes: ['secret', 'type'], recordOf: toPillarRecord },
   {
-    needs: ['master', 'id'],
-    takes: ['collections'],
-    recordOf: ({ master, id, collections }) =>
+    requiredColumns: ['target', 'name', 'value'],
+    optionalColumns: ['secret', 'type'],
+    toRecord: toPillarRecord,
+  },
+  {
+    requiredColumns: ['master', 'id'],
+    optionalColumns: ['collections'],
+    toRecord: ({ master, id, collections }) =>
       omitUndefined({
         kind: 'minion',
         master,
@@ -41,9 +45,9 @@ const TABLE_KINDS: readonly TableKind[] = [
       }),
   },
   {
-    needs: ['id', 'name', 'parent'],
-    takes: ['owner'],
-    recordOf: ({ id, name, parent, owner }) =>
+    requiredColumns: ['id', 'name', 'parent'],
+    optionalColumns: ['owner'],
+    toRecord: ({ id, name, parent, owner }) =>
       omitUndefined({
         kind: 'collection',
         id,
@@ -74,28 +78,28 @@ const IGNORED_COLUMNS = [
  */
 export function parseCsvRecords(text: string) {
   const findTableKind = (titles: readonly string[]) =>
-    TABLE_KINDS.find(({ needs }) => needs.every((column) => titles.includes(column)));
+    TABLE_KINDS.find(({ requiredColumns }) => requiredColumns.every((column) => titles.includes(column)));
   const table = readCsvTable(text, (titles) => findTableKind(titles) !== undefined);
-  const kind = findTableKind(table?.head.cells ?? []);
+  const kind = findTableKind(table?.header.cells ?? []);
   if (table === undefined || kind === undefined)
     throw invalidValueError(
       'the CSV has no header row with target, name, value (pillars), or master, id (minions), or id, name, parent (collections)',
     );
-  const titles = table.head.cells;
-  checkTitles(titles, [...kind.needs, ...kind.takes]);
+  const titles = table.header.cells;
+  checkTitles(titles, [...kind.requiredColumns, ...kind.optionalColumns]);
   const records: { line: number; record: ValueObject }[] = [];
   const problems: LineFinding[] = [];
-  const notes: LineFinding[] = table.above.map(({ line }) => ({
+  const notes: LineFinding[] = table.rowsAboveHeader.map(({ line }) => ({
     line,
     reason: 'skipped: it is above the header',
   }));
-  for (const { line, cells, written } of table.rows) {
+  for (const { line, cells, rawCells } of table.rows) {
     try {
       const row = mapCellsByTitle(titles, cells);
-      const record = kind.recordOf(row, (reason) => notes.push({ line, reason: `warning: ${reason}` }));
+      const record = kind.toRecord(row, (reason) => notes.push({ line, reason: `warning: ${reason}` }));
       if (titles.includes('value') && row.name !== (cells[titles.indexOf('name')] ?? ''))
         notes.push({ line, reason: 'warning: spaces around the name were removed' });
-      if (record?.is_secret === true && row.value !== (written[titles.indexOf('value')] ?? ''))
+      if (record?.is_secret === true && row.value !== (rawCells[titles.indexOf('value')] ?? ''))
         notes.push({ line, reason: APOSTROPHE_WARNING });
       if (looksLikeDate(row)) notes.push({ line, reason: DATE_WARNING });
       if (record === undefined) notes.push({ line, reason: describeSkipReason(row) });

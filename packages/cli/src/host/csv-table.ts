@@ -2,10 +2,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { CsvError, parse } from 'csv-parse/sync';
 import { removeFormulaGuard } from '../terminal/csv.ts';
 
-/** `written` holds the original cells, including any apostrophes that guard formulas. */
-type Row = { line: number; cells: string[]; written: string[] };
+/** `rawCells` holds the original cells, including any apostrophes that guard formulas. */
+type Row = { line: number; cells: string[]; rawCells: string[] };
 /** The header's titles are lowercase, with spaces replaced by underscores. */
-export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
+export type CsvTable = { header: Row; rows: Row[]; rowsAboveHeader: Row[] };
 
 const EMPTY_OR_FENCE = /^(?:```\w*)?$/u;
 const DELIMITERS = [',', ';', '\t', '|'];
@@ -44,9 +44,9 @@ export function readCsvTable(
     const headerRow = rows[headerIndex];
     if (headerRow !== undefined)
       return {
-        head: { ...headerRow, cells: normalizeTitles(headerRow) },
+        header: { ...headerRow, cells: normalizeTitles(headerRow) },
         rows: rows.slice(headerIndex + 1),
-        above: rows.slice(0, headerIndex),
+        rowsAboveHeader: rows.slice(0, headerIndex),
       };
   }
   return undefined;
@@ -65,7 +65,7 @@ function readRows(
       relax_column_count: true,
       on_record(cells) {
         if (!EMPTY_OR_FENCE.test(cells.join('').trim()))
-          rows.push({ line, cells: cells.map(removeFormulaGuard), written: cells });
+          rows.push({ line, cells: cells.map(removeFormulaGuard), rawCells: cells });
         // Count lines here, because the library counts a CRLF inside a cell as two.
         line += cells.join(' ').split(/\r\n?|\n/u).length;
         return cells;

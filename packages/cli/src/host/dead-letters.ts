@@ -98,7 +98,7 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     for (const row of rows) await session.out.json(fromPlain(row));
     return;
   }
-  if (session.isForPerson) return await printLetterDetails(session, rows);
+  if (session.isHumanReadable) return await printLetterDetails(session, rows);
   const columns = Object.entries<(row: (typeof rows)[number]) => string>({
     TIME: ({ time }) => time,
     SERVICE: ({ service }) => service,
@@ -108,7 +108,7 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     TYPE: ({ payload_b64 }) => extractAttribute(payload_b64, 'type'),
     ID: ({ payload_b64 }) => extractAttribute(payload_b64, 'id'),
     RETRIED: ({ retried_at }) => retried_at ?? '-',
-  }).map(([title, getCell]) => ({ title, of: getCell }));
+  }).map(([title, getCell]) => ({ title, format: getCell }));
   const table = createTable(columns, { width: undefined, bold: (text) => text });
   if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
 }
@@ -156,9 +156,9 @@ async function* readDeadLetters(
   stream: 'AUDIT_DEAD' | 'EVENTS_DEAD',
   sourceFilter: string | undefined,
 ): AsyncGenerator<StoredDeadLetter> {
-  await using inspector = await session.inspector();
+  await using inspector = await session.openInspector();
   let count = 0;
-  for await (const entry of inspector.deadLetters(stream)) {
+  for await (const entry of inspector.readDeadLetters(stream)) {
     if (sourceFilter !== undefined && entry.of !== sourceFilter) continue;
     count += 1;
     yield entry;

@@ -93,13 +93,13 @@ export const DEPLOY_COMMANDS = [
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
       const shouldDeletePlainKey = options['delete-plain-key'];
-      if (shouldDeletePlainKey && site.description.root_key === undefined)
+      if (shouldDeletePlainKey && site.config.root_key === undefined)
         throw new ColonnadeError(
           'misconfigured',
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkTokenRetirement(site, options.renew);
-      const { kubernetes } = site.description;
+      const { kubernetes } = site.config;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
         files: deploy.writeDeploymentFiles(site, args.dir, options.renew),
@@ -128,9 +128,9 @@ export const DEPLOY_COMMANDS = [
     examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
     async run(session, { options }) {
       const { deploy, site } = await openDeployment(session, options);
-      const { name, before } = resolveProfileToSave(session.env, session.chosen);
+      const { name, existingProfile } = resolveProfileToSave(session.env, session.selection);
       const signInResult = await deploy.signInWithRootKey(site);
-      const matchingProfile = before?.url === site.url ? before : undefined;
+      const matchingProfile = existingProfile?.url === site.url ? existingProfile : undefined;
       const ca_file = matchingProfile?.ca_file ?? site.secrets.path('ca.crt');
       const file = await saveProfile(session.env, name, {
         ...matchingProfile,
@@ -310,13 +310,13 @@ async function openDeployment(
   const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
     version: VERSION,
     signal,
-    say: out.note,
+    print: out.note,
     recoveryKey: options['recovery-key'],
     operatorToken: (installation) => resolveOperatorToken(session, installation),
     createSecrets,
   });
   const { 'tls-rotator': _notDeployed, ...knownSettings } = deploy.SETTING_NAMES;
-  if (createSecrets) warnAboutTypos(site.description.settings, knownSettings, out.note);
+  if (createSecrets) warnAboutTypos(site.config.settings, knownSettings, out.note);
   return { deploy, site };
 }
 
@@ -324,19 +324,19 @@ async function openDeployment(
  * Returns the operator's token. Ignores the retired bootstrap token, which an old `cli.env` may have left in the
  * environment.
  */
-function resolveOperatorToken({ env, chosen }: Session, { secrets }: Installation) {
+function resolveOperatorToken({ env, selection }: Session, { secrets }: Installation) {
   const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
-  return resolveApiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
+  return resolveApiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, selection);
 }
 
 async function printResult(
-  { json, out, isForPerson }: Session,
+  { json, out, isHumanReadable }: Session,
   sentence: string,
   result: Record<string, string | number>,
 ): Promise<void> {
   const fields = Object.entries(result).map(([name, value]) => [name, String(value)] as const);
   if (json) await out.json(fromPlain(result));
-  else if (isForPerson)
+  else if (isHumanReadable)
     await printDescription(out, { sentences: [sentence], ...describeRecord(Object.fromEntries(fields)) });
   else await out.fields(fields);
 }

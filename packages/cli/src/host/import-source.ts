@@ -243,7 +243,7 @@ function describeRecord(record: BulkRecord | undefined): string {
 
 /** Refuses a glob that matches nothing, because it is probably a typo that would leave a secret unencrypted. */
 function checkSecrets(converted: ConversionResult, secrets: readonly string[]): ConversionResult {
-  const unused = secrets.filter((glob) => !converted.sealed.has(glob));
+  const unused = secrets.filter((glob) => !converted.matchedSecretGlobs.has(glob));
   if (unused.length === 0 || converted.problems.length > 0) return converted;
   throw usageError(`--secret: no pillar name matches ${unused.join(', ')}`);
 }

@@ -11,7 +11,7 @@ type ImportedRecord = {
   outline?: unknown;
   is_secret?: unknown;
 };
-type SuspectedScalar = { steps: PathStep[]; exact: PathStep[]; text: string };
+type SuspectedScalar = { steps: PathStep[]; exactSteps: PathStep[]; text: string };
 
 const MAX_NAMES_LISTED = 20;
 
@@ -62,7 +62,7 @@ function toReadableValue({ value, outline }: ImportedRecord): unknown {
 
 /**
  * Finds an outline's plain scalars that look like secrets. In their `steps`, `*` represents any list item, while
- * `exact` has its position.
+ * `exactSteps` has its position.
  * @param keys the path to the outline, starting with the pillar's name
  */
 export function findSuspectedScalars(keys: readonly string[], outline: Value): SuspectedScalar[] {
@@ -72,12 +72,12 @@ export function findSuspectedScalars(keys: readonly string[], outline: Value): S
 function collectSuspects(keys: readonly string[], value: unknown): SuspectedScalar[] {
   if (value === null || value === undefined) return [];
   if (typeof value !== 'object')
-    return looksSecret(keys, String(value)) ? [{ steps: [], exact: [], text: String(value) }] : [];
+    return looksSecret(keys, String(value)) ? [{ steps: [], exactSteps: [], text: String(value) }] : [];
   const isList = Array.isArray(value);
   return Object.entries(value).flatMap(([key, member]) =>
-    collectSuspects(isList ? keys : [...keys, key], member).map(({ steps, exact, text }) => ({
+    collectSuspects(isList ? keys : [...keys, key], member).map(({ steps, exactSteps, text }) => ({
       steps: [isList ? '*' : key, ...steps],
-      exact: [isList ? Number(key) : key, ...exact],
+      exactSteps: [isList ? Number(key) : key, ...exactSteps],
       text,
     })),
   );

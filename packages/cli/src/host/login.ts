@@ -73,8 +73,8 @@ export const PROFILE_COMMANDS = [
     ],
     async run(session, { options }) {
       const { env, out } = session;
-      const { name, before } = resolveProfileToSave(env, session.chosen);
-      const url = await resolveApiUrl(session, before);
+      const { name, existingProfile } = resolveProfileToSave(env, session.selection);
+      const url = await resolveApiUrl(session, existingProfile);
       if (url.protocol === 'http:' && !/^(?:localhost|127\..*|\[::1\])$/u.test(url.hostname)) {
         out.note(
           `warning: ${url.origin} is not encrypted; the token and every secret can be read in transit`,
@@ -82,7 +82,7 @@ export const PROFILE_COMMANDS = [
       }
       const toAbsolutePath = (file: string | undefined) =>
         file === undefined ? undefined : path.resolve(file);
-      const caFile = toAbsolutePath(options['ca-file']) ?? before?.ca_file;
+      const caFile = toAbsolutePath(options['ca-file']) ?? existingProfile?.ca_file;
       trustCaFile(caFile);
       trustCaFile(getEnvVariable(env, 'COLONNADE_CA_FILE'));
       const address = url.href.replace(/\/$/u, '');
@@ -95,9 +95,9 @@ export const PROFILE_COMMANDS = [
         url: address,
         token,
         ca_file: caFile,
-        nats_url: options['nats-url'] ?? before?.nats_url,
-        nats_nkey_file: toAbsolutePath(options['nats-nkey-file']) ?? before?.nats_nkey_file,
-        nats_ca_file: toAbsolutePath(options['nats-ca-file']) ?? before?.nats_ca_file,
+        nats_url: options['nats-url'] ?? existingProfile?.nats_url,
+        nats_nkey_file: toAbsolutePath(options['nats-nkey-file']) ?? existingProfile?.nats_nkey_file,
+        nats_ca_file: toAbsolutePath(options['nats-ca-file']) ?? existingProfile?.nats_ca_file,
       };
       const file = await saveProfile(env, name, profile);
       const overridingVariable = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((variableName) =>
@@ -109,7 +109,7 @@ export const PROFILE_COMMANDS = [
         );
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signInResult !== undefined) return await out.line(escapeLine(describeSignIn(signInResult)));
-      if (session.isForPerson)
+      if (session.isHumanReadable)
         return await out.line(
           escapeLine(`Logged in to ${profile.url}, and saved profile ${name} in ${file}`),
         );
@@ -126,8 +126,8 @@ export const PROFILE_COMMANDS = [
     details: 'This ends a sign-in. An API token stays valid until you revoke it with "token delete".',
     examples: [['logout', 'log out of the current profile']],
     async run(session) {
-      const { env, chosen, out, json } = session;
-      const { name, profile } = chooseProfile(env, chosen.profile);
+      const { env, selection, out, json } = session;
+      const { name, profile } = chooseProfile(env, selection.profile);
       if (profile === undefined) throw usageError(`there is no profile "${name}"`);
       const profiles = readProfiles(env);
       const { token: _token, ...rest } = profile;
@@ -170,11 +170,11 @@ export const PROFILE_COMMANDS = [
       }));
       if (json) return await out.json({ items: rows });
       const table = out.table<(typeof rows)[number]>([
-        { title: '', of: (row) => (row.current ? '*' : '') },
-        { title: 'NAME', of: (row) => row.name },
-        { title: 'URL', of: (row) => row.url },
-        { title: 'TOKEN', of: (row) => (row.has_token ? 'yes' : 'no') },
-        { title: 'NATS', of: (row) => row.nats_url ?? '-' },
+        { title: '', format: (row) => (row.current ? '*' : '') },
+        { title: 'NAME', format: (row) => row.name },
+        { title: 'URL', format: (row) => row.url },
+        { title: 'TOKEN', format: (row) => (row.has_token ? 'yes' : 'no') },
+        { title: 'NATS', format: (row) => row.nats_url ?? '-' },
       ]);
       await table.add(rows, { isComplete: true });
     },
@@ -193,17 +193,20 @@ export const PROFILE_COMMANDS = [
   }),
 ];
 
-async function resolveApiUrl({ chosen, env }: Session, existingProfile: Profile | undefined): Promise<URL> {
-  const configuredUrl = chosen.url ?? getEnvVariable(env, 'COLONNADE_URL') ?? existingProfile?.url;
+async function resolveApiUrl(
+  { selection, env }: Session,
+  existingProfile: Profile | undefined,
+): Promise<URL> {
+  const configuredUrl = selection.url ?? getEnvVariable(env, 'COLONNADE_URL') ?? existingProfile?.url;
   if (configuredUrl !== undefined) return parseApiUrl(configuredUrl);
   if (!canAsk()) throw usageError('no address was specified: use --url');
   return parseApiUrl((await ask('Address of pillar-api: ')).trim());
 }
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
-function createApiForUrl({ env, chosen, signal }: Session, url: string, token: string): Api {
-  const otherUrls = chosen.url === undefined ? getFallbackUrls(env, url) : [];
-  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
+function createApiForUrl({ env, selection, signal }: Session, url: string, token: string): Api {
+  const otherUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
+  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls: otherUrls });
 }
 
 type SignInOptions = { device: boolean; token: boolean } & Record<

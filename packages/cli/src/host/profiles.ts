@@ -68,12 +68,12 @@ export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles):
 export function resolveProfileToSave(
   env: NodeJS.ProcessEnv,
   selection: ProfileSelection,
-): { name: string; before: Profile | undefined } {
+): { name: string; existingProfile: Profile | undefined } {
   const { current, profiles } = readProfiles(env);
   const name = selection.profile ?? getEnvVariable(env, 'COLONNADE_PROFILE') ?? current;
   if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
     throw usageError(`"${name}" is not a valid profile name: use up to 64 characters from A–Z a–z 0–9 . _ -`);
-  return { name, before: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
+  return { name, existingProfile: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
 }
 
 /**

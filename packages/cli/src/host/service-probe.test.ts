@@ -7,11 +7,11 @@ import { probeServices } from './service-probe.ts';
 async function probe(responseDelayMs: number, readers: number, timeoutMs = 5000) {
   const waits: number[] = [];
   const inspector = {
-    async services(waitMs = 0) {
+    async listServices(waitMs = 0) {
       waits.push(waitMs);
       return waitMs > responseDelayMs ? [{ name: 'pillar-api' } as ServiceInstance] : [];
     },
-    consumers: async () => [{ stream: 'AUDIT', name: 'file', readers } as ConsumerLag],
+    listConsumers: async () => [{ stream: 'AUDIT', name: 'file', readers } as ConsumerLag],
   };
   const { missing, unread } = await probeServices(inspector, ['pillar-api'], timeoutMs);
   return { faults: [...missing, ...unread], waits };
@@ -34,8 +34,8 @@ test('a reader that is running hooks is active, but a stuck audit reader is not'
       return { stream, name, readers: 0, unacknowledged: 1 } as ConsumerLag;
     });
     const inspector = {
-      services: async () => services.map((name) => ({ name }) as ServiceInstance),
-      consumers: async () => consumers,
+      listServices: async () => services.map((name) => ({ name }) as ServiceInstance),
+      listConsumers: async () => consumers,
     };
     return (await probeServices(inspector, [], 5000)).unread;
   };

@@ -18,17 +18,18 @@ export type ServiceProbe = {
  * `timeoutMs`.
  */
 export async function probeServices(
-  inspector: Pick<Inspector, 'services' | 'consumers'>,
+  inspector: Pick<Inspector, 'listServices' | 'listConsumers'>,
   requiredServices: readonly string[],
   timeoutMs: number,
 ): Promise<ServiceProbe> {
   const findMissing = (instances: readonly ServiceInstance[]) =>
     requiredServices.filter((name) => !instances.some((instance) => instance.name === name));
   const [fastServices, consumers] = await Promise.all([
-    inspector.services(FIRST_PROBE_TIMEOUT_MS),
-    inspector.consumers(),
+    inspector.listServices(FIRST_PROBE_TIMEOUT_MS),
+    inspector.listConsumers(),
   ]);
-  const services = findMissing(fastServices).length > 0 ? await inspector.services(timeoutMs) : fastServices;
+  const services =
+    findMissing(fastServices).length > 0 ? await inspector.listServices(timeoutMs) : fastServices;
   return {
     services,
     consumers,

@@ -24,8 +24,8 @@ test('without pillar-api, each problem is listed once, a slow hook is a warning,
   await using home = await tempDir('status');
   const notes: string[] = [];
   const out = { note: (text: string) => notes.push(text) };
-  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {}, out } as unknown as Session;
-  const problems = await findHealthProblems(session, inspector, { needed: [], probe }, 1000);
+  const session = { env: { XDG_CONFIG_HOME: home.path }, selection: {}, out } as unknown as Session;
+  const problems = await findHealthProblems(session, inspector, { requiredServices: [], probe }, 1000);
   const titles = problems.map(({ title }) => title);
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
   assert.match(String(notes), /^warning: Events held up by the hook 10-slow/u);
@@ -36,8 +36,8 @@ test('without pillar-api, each problem is listed once, a slow hook is a warning,
 test('a failed survey is reported with its cause', async () => {
   const survey = () => Promise.reject(new ColonnadeError('bus_unavailable', 'NATS has no leader'));
   await using home = await tempDir('status');
-  const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {} } as unknown as Session;
-  const probes = { needed: [], probe: Promise.resolve({} as ServiceProbe) };
+  const session = { env: { XDG_CONFIG_HOME: home.path }, selection: {} } as unknown as Session;
+  const probes = { requiredServices: [], probe: Promise.resolve({} as ServiceProbe) };
   const [problem] = await findHealthProblems(session, { survey } as unknown as Inspector, probes, 1000);
   assert.match(String(problem?.detail), /NATS has no leader/u);
 });

@@ -52,7 +52,7 @@ export const statusCommand = defineCommand({
       ...(getEnvVariable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
     const timeoutMs = Number(parseOptionalSeconds('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
-    await using inspector = await session.inspector(timeoutMs);
+    await using inspector = await session.openInspector(timeoutMs);
     const requiredServices = [...SERVICES]
       .filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name))
       .sort();
@@ -60,9 +60,9 @@ export const statusCommand = defineCommand({
     const [{ services, consumers, missing, unread }, { streams, unstored }, apiFailures, problems] =
       await Promise.all([
         probe,
-        inspector.storage(),
+        inspector.readStorage(),
         findApiFailures(session, timeoutMs),
-        findHealthProblems(session, inspector, { needed: requiredServices, probe }, timeoutMs),
+        findHealthProblems(session, inspector, { requiredServices, probe }, timeoutMs),
       ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
@@ -90,19 +90,19 @@ export const statusCommand = defineCommand({
 
 /** Asks pillar-api for its problems, and prints its warnings. Without its report, this runs the checks that need only NATS. */
 export async function findHealthProblems(
-  { env, chosen, out, json }: Session,
+  { env, selection, out, json }: Session,
   inspector: Inspector,
-  { needed, probe }: { needed: readonly string[]; probe: Promise<ServiceProbe> },
+  { requiredServices, probe }: { requiredServices: readonly string[]; probe: Promise<ServiceProbe> },
   timeoutMs: number,
 ): Promise<HealthProblem[]> {
   const warn = (warnings: readonly string[] = []) => {
     if (!json) for (const warning of warnings) out.note(`warning: ${warning}`);
   };
   try {
-    const { url, otherUrls = [], token, caFile } = resolveApiSettings(env, chosen);
+    const { url, otherUrls = [], token, caFile } = resolveApiSettings(env, selection);
     trustCaFile(caFile);
-    const { answer } = await fetchWithFailover([url, ...otherUrls], '/health', token, timeoutMs);
-    const { problems, warnings } = (answer.value ?? {}) as Partial<HealthReport>;
+    const { response } = await fetchWithFailover([url, ...otherUrls], '/health', token, timeoutMs);
+    const { problems, warnings } = (response.value ?? {}) as Partial<HealthReport>;
     warn(warnings);
     if (Array.isArray(problems)) return problems;
   } catch (error) {
@@ -125,7 +125,7 @@ export async function findHealthProblems(
   const missing: EvidenceSource[] = storageFault === undefined ? [] : ['streams'];
   const [pinged, silent] = [
     services.map(({ name }) => name),
-    findUnresponsiveServices({ services, vitals }, needed),
+    findUnresponsiveServices({ services, vitals }, requiredServices),
   ];
   const evidence = {
     ...survey,
@@ -151,15 +151,20 @@ const UNCHECKED_MESSAGE = 'the store and the exchange were not checked';
  * Asks pillar-api about problems with the store and the exchange. If no API address is configured, it only prints a
  * note.
  */
-async function findApiFailures({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
+async function findApiFailures({ env, selection, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
-    const { url: primaryUrl, otherUrls = [], token, caFile } = resolveApiSettings(env, chosen);
+    const { url: primaryUrl, otherUrls = [], token, caFile } = resolveApiSettings(env, selection);
     trustCaFile(caFile);
-    const { url, answer } = await fetchWithFailover([primaryUrl, ...otherUrls], '/readyz', token, timeoutMs);
-    const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
+    const { url, response } = await fetchWithFailover(
+      [primaryUrl, ...otherUrls],
+      '/readyz',
+      token,
+      timeoutMs,
+    );
+    const { checks } = (response.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [
-        `${UNCHECKED_MESSAGE}: ${new URL(url).origin} answered /readyz with ${answer.status}, and does not look like pillar-api`,
+        `${UNCHECKED_MESSAGE}: ${new URL(url).origin} answered /readyz with ${response.status}, and does not look like pillar-api`,
       ];
     return checks.flatMap(({ name, reason }) =>
       reason !== undefined && name in FAILURE_BY_CHECK ? [`${FAILURE_BY_CHECK[name]}: ${reason}`] : [],
@@ -182,9 +187,9 @@ async function fetchWithFailover(
   path: string,
   token: string,
   timeoutMs: number,
-): Promise<{ url: string; answer: ApiClientResponse }> {
+): Promise<{ url: string; response: ApiClientResponse }> {
   try {
-    return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
+    return { url, response: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
   } catch (error) {
     if (fallbackUrls.length === 0) throw error;
     return await fetchWithFailover(fallbackUrls, path, token, timeoutMs);
@@ -197,13 +202,13 @@ const pickTitle = (out: Output, terminalTitle: string, pipedTitle: string) =>
 
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {
   const table = out.table<ServiceInstance>([
-    { title: 'SERVICE', of: (service) => service.name },
-    { title: 'VERSION', of: (service) => service.version },
-    { title: 'STARTED', of: (service) => service.started },
-    { title: 'REQUESTS', of: (service) => String(service.requests), align: 'right' },
-    { title: 'MEAN MS', of: (service) => computeMeanLatencyMs(service).toFixed(1), align: 'right' },
-    { title: 'PING MS', of: (service) => service.rttMs.toFixed(1), align: 'right' },
-    { title: 'ID', of: (service) => service.id },
+    { title: 'SERVICE', format: (service) => service.name },
+    { title: 'VERSION', format: (service) => service.version },
+    { title: 'STARTED', format: (service) => service.started },
+    { title: 'REQUESTS', format: (service) => String(service.requests), align: 'right' },
+    { title: 'MEAN MS', format: (service) => computeMeanLatencyMs(service).toFixed(1), align: 'right' },
+    { title: 'PING MS', format: (service) => service.rttMs.toFixed(1), align: 'right' },
+    { title: 'ID', format: (service) => service.id },
   ]);
   await table.add(services);
   await out.line('');
@@ -213,19 +218,19 @@ async function showStreams(out: Output, streams: readonly StreamStatus[]): Promi
   const formatFillPercent = ({ bytes, maxBytes }: StreamStatus) =>
     maxBytes > 0 ? `${((100 * bytes) / maxBytes).toFixed(1)} %` : '-';
   const table = out.table<StreamStatus>([
-    { title: 'STREAM', of: (stream) => stream.name },
-    { title: 'MESSAGES', of: (stream) => String(stream.messages), align: 'right' },
-    { title: 'MIB', of: (stream) => (stream.bytes / MIB).toFixed(1), align: 'right' },
+    { title: 'STREAM', format: (stream) => stream.name },
+    { title: 'MESSAGES', format: (stream) => String(stream.messages), align: 'right' },
+    { title: 'MIB', format: (stream) => (stream.bytes / MIB).toFixed(1), align: 'right' },
     {
       title: pickTitle(out, 'LIMIT MIB', 'OF MIB'),
-      of: (stream) => (stream.maxBytes > 0 ? (stream.maxBytes / MIB).toFixed(0) : '-'),
+      format: (stream) => (stream.maxBytes > 0 ? (stream.maxBytes / MIB).toFixed(0) : '-'),
       align: 'right',
     },
-    { title: 'FULL', of: formatFillPercent, align: 'right' },
-    { title: 'LAST', of: (stream) => String(stream.lastSeq), align: 'right' },
+    { title: 'FULL', format: formatFillPercent, align: 'right' },
+    { title: 'LAST', format: (stream) => String(stream.lastSeq), align: 'right' },
     {
       title: 'COPIES',
-      of: (stream) => `${stream.copies - stream.behind.length}/${stream.copies}`,
+      format: (stream) => `${stream.copies - stream.behind.length}/${stream.copies}`,
       align: 'right',
     },
   ]);
@@ -239,21 +244,21 @@ async function showConsumers(
   unread: readonly string[],
 ): Promise<void> {
   const table = out.table<ConsumerLag>([
-    { title: 'READER', of: (consumer) => `${consumer.stream}/${consumer.name}` },
-    { title: 'BEHIND', of: (consumer) => String(consumer.pending), align: 'right' },
+    { title: 'READER', format: (consumer) => `${consumer.stream}/${consumer.name}` },
+    { title: 'BEHIND', format: (consumer) => String(consumer.pending), align: 'right' },
     {
       title: pickTitle(out, 'IN PROGRESS', 'UNDER WAY'),
-      of: (consumer) => String(consumer.unacknowledged),
+      format: (consumer) => String(consumer.unacknowledged),
       align: 'right',
     },
     {
       title: pickTitle(out, 'REDELIVERED', 'AGAIN'),
-      of: (consumer) => String(consumer.redelivered),
+      format: (consumer) => String(consumer.redelivered),
       align: 'right',
     },
     {
       title: 'READING',
-      of: (consumer) => (unread.includes(`${consumer.stream}/${consumer.name}`) ? 'no' : 'yes'),
+      format: (consumer) => (unread.includes(`${consumer.stream}/${consumer.name}`) ? 'no' : 'yes'),
     },
   ]);
   await table.add(consumers);

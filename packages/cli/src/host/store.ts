@@ -38,7 +38,7 @@ export const STORE_COMMANDS = [
         'and back',
       ],
     ],
-    async run({ out, json, isForPerson }, { options }) {
+    async run({ out, json, isHumanReadable }, { options }) {
       const { 'from-user': sourceUser, 'to-user': destinationUser, ...otherOptions } = options;
       const sourceOptions = {
         ...otherOptions,
@@ -55,11 +55,11 @@ export const STORE_COMMANDS = [
       using progress = createProgress();
       const { copyStore } = await import('@colonnade/estate-store');
       const report = await copyStore(from, to, {
-        onProgress: (table, rows) => progress.say(`${table}: ${rows} rows`),
+        onProgress: (table, rows) => progress.update(`${table}: ${rows} rows`),
       });
       progress[Symbol.dispose]();
       if (json) return await out.json(fromPlain(report));
-      if (isForPerson) await out.line('Copied the store');
+      if (isHumanReadable) await out.line('Copied the store');
       await out.fields([
         ['from', `tick ${report.from.tick}, incarnation ${report.from.incarnation}`],
         ['to', `tick ${report.to.tick}, incarnation ${report.to.incarnation}`],

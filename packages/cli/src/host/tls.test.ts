@@ -19,8 +19,8 @@ test('the list warns of a rotation that is Ready but Degraded, and still exits w
   ];
   const notes: string[] = [];
   const session = {
-    inspector: async () => ({
-      ask: async () => ({ leader: 'one', items }),
+    openInspector: async () => ({
+      request: async () => ({ leader: 'one', items }),
       async [Symbol.asyncDispose]() {},
     }),
     out: { table: () => ({ async add() {} }), note: (text: string) => notes.push(text) },

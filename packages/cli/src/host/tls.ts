@@ -30,20 +30,20 @@ export const TLS_COMMANDS = [
       ['colonnade tls plan common-tls --json | jq .steps', 'for scripts'],
     ],
     async run(session, { args: { name } }) {
-      await using inspector = await session.inspector();
+      await using inspector = await session.openInspector();
       const plan = await inspector
-        .ask(tlsPlan, { name }, startCall(PLAN_TIMEOUT_MS))
+        .request(tlsPlan, { name }, startCall(PLAN_TIMEOUT_MS))
         .catch(explainMissingRotator);
       const { steps, blocked, failures } = plan;
       const { out } = session;
       if (session.json) await out.json(fromPlain(plan));
       else {
         const table = out.table<TlsStep & { order: number }>([
-          { title: 'STEP', of: ({ order }) => String(order), align: 'right' },
-          { title: 'WHAT', of: ({ kind }) => kind },
-          { title: 'WHERE', of: ({ name: target }) => target },
-          { title: 'DOES', of: ({ does }) => does },
-          { title: 'WHY', of: ({ why }) => why },
+          { title: 'STEP', format: ({ order }) => String(order), align: 'right' },
+          { title: 'WHAT', format: ({ kind }) => kind },
+          { title: 'WHERE', format: ({ name: target }) => target },
+          { title: 'DOES', format: ({ does }) => does },
+          { title: 'WHY', format: ({ why }) => why },
         ]);
         if (steps.length > 0) await table.add(steps.map((step, i) => ({ ...step, order: i + 1 })));
         else await out.line('nothing would be changed');
@@ -66,10 +66,10 @@ export const TLS_COMMANDS = [
       ['colonnade tls status --json | jq .items[].targets', 'for scripts'],
     ],
     async run(session, { args: { name } }) {
-      await using inspector = await session.inspector();
+      await using inspector = await session.openInspector();
       const filter = name === undefined ? {} : { name };
       const requestStatus = (extras: { served?: true; outdated?: true }) =>
-        inspector.ask(tlsStatus, { ...filter, ...extras }, startCall(STATUS_TIMEOUT_MS));
+        inspector.request(tlsStatus, { ...filter, ...extras }, startCall(STATUS_TIMEOUT_MS));
       // Older versions of tls-rotator reject the fields that they don't know.
       const retryWith = (extras: { served?: true }) => (error: unknown) => {
         if (toColonnadeError(error).code !== 'bad_request') throw error;
@@ -122,16 +122,16 @@ function formatTargetCounts({ targets }: TlsReport): string {
 
 async function printReportTable(out: Output, items: readonly TlsReport[]): Promise<void> {
   const table = out.table<TlsReport>([
-    { title: 'NAME', of: ({ name }) => name },
-    { title: 'READY', of: (report) => findReadyCondition(report)?.status ?? '-' },
-    { title: 'REASON', of: (report) => findReadyCondition(report)?.reason ?? 'not seen yet' },
-    { title: 'EXPIRES', of: ({ source }) => source.not_after ?? '-' },
-    { title: 'SECRETS', of: formatTargetCounts },
-    { title: 'NODES', of: ({ nodes }) => formatNodeProgress(nodes) },
-    { title: 'MESSAGE', of: (report) => findReadyCondition(report)?.message || '-' },
+    { title: 'NAME', format: ({ name }) => name },
+    { title: 'READY', format: (report) => findReadyCondition(report)?.status ?? '-' },
+    { title: 'REASON', format: (report) => findReadyCondition(report)?.reason ?? 'not seen yet' },
+    { title: 'EXPIRES', format: ({ source }) => source.not_after ?? '-' },
+    { title: 'SECRETS', format: formatTargetCounts },
+    { title: 'NODES', format: ({ nodes }) => formatNodeProgress(nodes) },
+    { title: 'MESSAGE', format: (report) => findReadyCondition(report)?.message || '-' },
     {
       title: 'SERVED',
-      of: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
+      format: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
     },
   ]);
   await table.add(items, { isComplete: true });
@@ -169,15 +169,15 @@ async function printReportDetails(out: Output, report: TlsReport): Promise<void>
   if (report.nodes.length === 0) return;
   await out.line('');
   const table = out.table<TlsReport['nodes'][number]>([
-    { title: 'NODE', of: ({ name }) => name },
-    { title: 'ADDRESS', of: ({ address }) => address },
-    { title: 'PHASE', of: ({ phase }) => phase },
-    { title: 'FINISHED', of: ({ finished_at }) => finished_at || '-' },
-    { title: 'CA', of: ({ ca_hash }) => ca_hash.slice(0, 12) || '-' },
-    { title: 'MESSAGE', of: ({ message }) => message || '-' },
+    { title: 'NODE', format: ({ name }) => name },
+    { title: 'ADDRESS', format: ({ address }) => address },
+    { title: 'PHASE', format: ({ phase }) => phase },
+    { title: 'FINISHED', format: ({ finished_at }) => finished_at || '-' },
+    { title: 'CA', format: ({ ca_hash }) => ca_hash.slice(0, 12) || '-' },
+    { title: 'MESSAGE', format: ({ message }) => message || '-' },
     {
       title: 'SERVES',
-      of: ({ name }) =>
+      format: ({ name }) =>
         report.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
   ]);
@@ -188,13 +188,13 @@ async function printHosts(out: Output, { served, source }: TlsReport): Promise<v
   if (served === undefined || served.hosts.length === 0) return;
   await out.line('');
   const table = out.table<(typeof served.hosts)[number]>([
-    { title: 'HOST', of: ({ host }) => host },
-    { title: 'NAMESPACE', of: ({ namespace }) => namespace || '-' },
-    { title: 'ADDRESS', of: ({ address }) => address || '-' },
-    { title: 'SERVES', of: ({ fingerprint }) => fingerprint?.slice(0, 12) ?? '-' },
+    { title: 'HOST', format: ({ host }) => host },
+    { title: 'NAMESPACE', format: ({ namespace }) => namespace || '-' },
+    { title: 'ADDRESS', format: ({ address }) => address || '-' },
+    { title: 'SERVES', format: ({ fingerprint }) => fingerprint?.slice(0, 12) ?? '-' },
     {
       title: 'RESULT',
-      of: ({ fingerprint, error }) =>
+      format: ({ fingerprint, error }) =>
         error ?? (fingerprint === source.fingerprint ? 'the source' : 'another certificate'),
     },
   ]);

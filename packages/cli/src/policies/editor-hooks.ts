@@ -52,7 +52,7 @@ export function editWithHooks(session: Session, edit: TechniqueEdit, change: () 
 }
 
 function runHooks(
-  { out, env, chosen }: Session,
+  { out, env, selection }: Session,
   phase: string,
   edit: TechniqueEdit,
   failureNote: string,
@@ -62,8 +62,8 @@ function runHooks(
   const variables = {
     ...env,
     // A hook that calls colonnade must reach the same installation.
-    COLONNADE_PROFILE: chosen.profile ?? env.COLONNADE_PROFILE,
-    COLONNADE_URL: chosen.url ?? env.COLONNADE_URL,
+    COLONNADE_PROFILE: selection.profile ?? env.COLONNADE_PROFILE,
+    COLONNADE_URL: selection.url ?? env.COLONNADE_URL,
     COLONNADE_TECHNIQUE_PATH: edit.folder,
     COLONNADE_TECHNIQUE_SOURCE: edit.source,
   };

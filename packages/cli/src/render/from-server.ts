@@ -54,11 +54,11 @@ export async function renderFromServer(session: Session, options: Options): Prom
       out.note('This token has reached its rate limit, so rendering will be slower. See "colonnade limits".');
     };
     const revealOptions = { signal, onWait, onReveal: () => revealedCount++ };
-    progress.say('Reading the estate');
+    progress.update('Reading the estate');
     const estate = await readServerEstate(api, master.id);
     const minions = chooseMinions(estate.minions, master.id, options.minion);
     for (const [index, minion] of minions.entries()) {
-      progress.say(`Rendered ${index} of ${formatQuantity(minions.length, 'minion')}`);
+      progress.update(`Rendered ${index} of ${formatQuantity(minions.length, 'minion')}`);
       const { id } = minion;
       try {
         const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];

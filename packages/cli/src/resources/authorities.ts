@@ -49,7 +49,7 @@ export const AUTHORITY_COMMANDS = [
     args,
     examples: [['ca rotate internal', 'the next step']],
     calls: 'POST /authorities/:name/rotate',
-    async shows(session, authority) {
+    async print(session, authority) {
       await showResult(session, authority, getAuthorityFields);
       session.out.note(NEXT_STEP_BY_STATE[authority.state]);
     },

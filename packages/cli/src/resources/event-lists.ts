@@ -29,10 +29,10 @@ const TERMINAL_COLUMNS = {
 
 /** Makes `--json` print the numbers in each event with the exact digits that were sent. */
 export function preserveNumberDigits<Page extends { items: readonly { event: Value }[] }>({
-  answer: page,
+  response: page,
   json,
 }: {
-  answer: Page;
+  response: Page;
   json: string;
 }): Page {
   const texts = splitJsonMembers(splitJsonMembers(json).get('items') ?? '[]');
@@ -57,7 +57,7 @@ export function showEvents<Name extends EventList>(
       .then(preserveNumberDigits);
   };
   return showPages(session, limit, read, {
-    ...(session.isForPerson ? TERMINAL_COLUMNS : EVENT_COLUMNS),
+    ...(session.isHumanReadable ? TERMINAL_COLUMNS : EVENT_COLUMNS),
     ...extraColumns,
   });
 }

@@ -59,12 +59,12 @@ export const EVENTS_AS_SERVICE_COMMANDS = [
 ];
 
 /** Returns an API client that is authenticated as the service. The profile supplies only the URL and the CA. */
-async function signIn({ env, chosen, signal }: Session, keyFile: string): Promise<Api> {
+async function signIn({ env, selection, signal }: Session, keyFile: string): Promise<Api> {
   const key = readPrivateFile(keyFile, 'the key file')?.trim();
   if (!key) throw usageError(`--key-file: ${keyFile} does not exist, or is empty`);
   const { url, caFile } = resolveApiSettings(
     { ...env, COLONNADE_TOKEN_FILE: undefined, COLONNADE_TOKEN: key },
-    chosen,
+    selection,
   );
   trustCaFile(caFile);
   const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: readTraceFromEnv(env) };

@@ -67,9 +67,9 @@ export const EVENT_COMMANDS = [
     args: { number: { help: 'event number, as shown by "events dead" or "events list"' } },
     examples: [['events retry-hooks 17', 'after you have fixed the hook']],
     calls: 'POST /events/:number/retry-hooks',
-    async shows(session, _, { args: { number } }) {
+    async print(session, _, { args: { number } }) {
       await showResult(session, { number }, getAllFields);
-      if (!session.isForPerson)
+      if (!session.isHumanReadable)
         session.out.note(
           'the hooks are queued; see "colonnade hooks history external-event" for the results',
         );
@@ -80,7 +80,7 @@ export const EVENT_COMMANDS = [
     args,
     options: DEAD_LETTER_OPTION,
     examples: [['events discard billing --number 17 --yes', 'one of them, without asking']],
-    asks: ({ service }) => `delete dead letters of ${service}`,
+    confirmation: ({ service }) => `delete dead letters of ${service}`,
     calls: 'POST /services/:id/dead-letters/discard',
     body: buildDeadLetterBody,
   }),
@@ -118,7 +118,7 @@ export const EVENT_COMMANDS = [
       ],
     ],
     calls: 'PUT /services/:id/subscription',
-    shows: showResultWithWarnings,
+    print: showResultWithWarnings,
     effect({ subscription }, { args: { service } }, body) {
       const listSettings = ({ events, webhook, scope }: typeof body) =>
         [...events, webhook, scope]
@@ -145,7 +145,7 @@ export const EVENT_COMMANDS = [
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
-    shows: (session, response, { args: { service } }) =>
+    print: (session, response, { args: { service } }) =>
       showResult(session, response, getAllFields, () => describeSubscription(service, response)),
   }),
   defineCommand({
@@ -183,7 +183,7 @@ export const EVENT_COMMANDS = [
     args,
     examples: [['subscription secret cmdb', 'for use with a Standard Webhooks library']],
     calls: 'POST /services/:id/webhook-secret',
-    shows: (session, response) =>
+    print: (session, response) =>
       session.out.isTerminal || session.json || session.csv
         ? showResult(session, response, getAllFields)
         : session.out.line(response.secret),
@@ -193,7 +193,7 @@ export const EVENT_COMMANDS = [
     details: 'If you subscribe again later, the webhook gets a new secret.',
     args,
     examples: [['subscription delete billing --yes', 'without asking']],
-    asks: ({ service }) => `delete the subscription of ${service} with its waiting events`,
+    confirmation: ({ service }) => `delete the subscription of ${service} with its waiting events`,
     calls: 'DELETE /services/:id/subscription',
   }),
 ];

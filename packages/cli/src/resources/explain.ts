@@ -67,7 +67,7 @@ export const explainCommand = defineCommand({
       : api.call('POST /explain/preview', { body: { ...request, changes, collections } }));
     for (const warning of explanation.warnings ?? []) session.out.note(`warning: ${warning}`);
     await showLines(session, explanation, (result) =>
-      formatExplanation(session.isForPerson ? withoutOwners(result) : result, name, {
+      formatExplanation(session.isHumanReadable ? withoutOwners(result) : result, name, {
         showsLayers: options.layers,
         omitsValues: options['omit-values'],
       }),

@@ -35,7 +35,7 @@ export const exportCommand = defineCommand({
       for await (const chunk of response.body ?? []) {
         signal.throwIfAborted();
         bytes += chunk.length;
-        if (file !== undefined || !out.isTerminal) progress.say(`${(bytes / MIB).toFixed(1)} MiB`);
+        if (file !== undefined || !out.isTerminal) progress.update(`${(bytes / MIB).toFixed(1)} MiB`);
         yield chunk;
       }
     }

@@ -46,8 +46,8 @@ export const GENERATION_COMMANDS = [
     ],
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
-    async shows(session, _response, { options: { wait } }) {
-      if (!wait && session.isForPerson) {
+    async print(session, _response, { options: { wait } }) {
+      if (!wait && session.isHumanReadable) {
         await session.out.line('Requested a generation');
         return session.out.note('Next: colonnade generation status');
       }

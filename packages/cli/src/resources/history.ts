@@ -50,7 +50,7 @@ export const HISTORY_COMMANDS = [
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
-    shows: (session, diff) => showLines(session, diff, formatDiffLines),
+    print: (session, diff) => showLines(session, diff, formatDiffLines),
   }),
   defineCommand({
     path: 'history',
@@ -98,9 +98,9 @@ export const HISTORY_COMMANDS = [
     summary: 'permanently remove a pillar and all its history',
     details: 'For a deleted pillar, specify its pid.',
     examples: [['pillar purge 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
-    asks: ({ pillar }, pid) => `permanently remove pillar ${pillar} (${pid}) and its history`,
+    confirmation: ({ pillar }, pid) => `permanently remove pillar ${pillar} (${pid}) and its history`,
     calls: 'POST /pillars/:pid/purge',
-    mayBeMissing: true,
+    allowMissing: true,
   }),
   defineApiCommand('pillar purge-history', {
     ...PILLAR_LOOKUP,
@@ -108,7 +108,7 @@ export const HISTORY_COMMANDS = [
     details:
       'Use this if a secret was stored as a plain value. For a deleted pillar, specify its pid. The command returns once the values are erased from the store, but existing backups still contain them.',
     examples: [['pillar purge-history db_password --collection shop --yes', 'without asking']],
-    asks: ({ pillar }, pid) => `permanently erase the past values of ${pillar} (${pid})`,
+    confirmation: ({ pillar }, pid) => `permanently erase the past values of ${pillar} (${pid})`,
     calls: 'POST /pillars/:pid/purge-history',
   }),
   defineApiCommand('pillar deleted', {
@@ -133,7 +133,7 @@ export const HISTORY_COMMANDS = [
     group: 'show how much history is kept, and remove older versions',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
-    asks: () => 'permanently remove the versions that are past retention',
+    confirmation: () => 'permanently remove the versions that are past retention',
     calls: 'POST /history/retention',
   }),
   defineApiCommand('retention show', {
@@ -167,10 +167,10 @@ function createVersionColumns(): Columns<PillarVersionResponse> {
     CLOCK: { right: 'clock' },
     AT: 'at',
     BY: 'by',
-    WHAT: { of: describeOperation, piped: getOp, csv: getOp },
+    WHAT: { format: describeOperation, piped: getOp, csv: getOp },
     NAME: 'name',
-    VALUE: { of: formatValueCell, csv: formatVersionValue },
-    REASON: { of: formatReasonWithEmergency, piped: getReason, csv: getReason },
+    VALUE: { format: formatValueCell, csv: formatVersionValue },
+    REASON: { format: formatReasonWithEmergency, piped: getReason, csv: getReason },
   };
 }
 

@@ -21,7 +21,7 @@ const options = {
   set: { value: 'NAME=VALUE', repeat: true, help: 'set an event variable; repeatable' },
   master: {
     value: 'ID',
-    masterOf: 'minion',
+    minionOption: 'minion',
     help: 'the minion’s master; needed only if several masters have it',
   },
   minion: { value: 'ID', help: 'fill in this minion’s variables' },
@@ -45,7 +45,7 @@ export const HOOK_COMMANDS = [
       SUBJECT: 'subject',
       'EVENT ID': 'event_id',
     },
-    columnsForPerson: {
+    terminalColumns: {
       BEGAN: 'begun_at',
       EVENT: 'event',
       STATUS: ({ status }) => status ?? 'running',
@@ -77,10 +77,10 @@ export const HOOK_COMMANDS = [
         { limit: input.options.limit },
         {
           EVENT: 'event',
-          [session.isForPerson ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
+          [session.isHumanReadable ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
           HOOKS: ({ fault, hooks }) => formatValue(fault ?? getNames(hooks)),
           IGNORED: ({ ignored }) =>
-            formatValue(session.isForPerson ? describeUnexpectedFiles(ignored) : getNames(ignored)),
+            formatValue(session.isHumanReadable ? describeUnexpectedFiles(ignored) : getNames(ignored)),
         },
       );
     },

@@ -130,7 +130,7 @@ export async function uploadImport(
   using _progressTimer = setInterval(() => {
     const seconds = Math.round((performance.now() - startMs) / 1000);
     const activity = query.dry_run === undefined ? 'importing' : 'comparing';
-    progress.say(`${activity}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
+    progress.update(`${activity}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
   }, PROGRESS_INTERVAL_MS);
   const content = await source.open();
   const countBytes = async function* () {
@@ -175,7 +175,7 @@ export async function showImportReport(
     KIND: ({ kind, field }) => formatValue(kind ?? field),
     KEY: ({ key, detail }) =>
       formatValue(
-        (session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail,
+        (session.isHumanReadable ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail,
       ),
     BEFORE: ({ before }) => formatJsonCell(before),
     AFTER: ({ after, holds }) => (holds === undefined ? formatJsonCell(after) : `secret: ${holds}`),

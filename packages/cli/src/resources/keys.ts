@@ -39,7 +39,7 @@ export const KEY_COMMANDS = [
       'ACTIVE FROM': 'active_from',
       'ERASED AFTER': 'erased_after',
     },
-    columnsForPerson: {
+    terminalColumns: {
       KEY: 'name',
       VERSION: 'version',
       ID: 'kid',
@@ -99,10 +99,11 @@ export const KEY_COMMANDS = [
       ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
       ['key min-version identity 3 --yes', 'refuse tokens that versions 1 and 2 signed'],
     ],
-    asks: (key) => `block the versions of ${key.name} below ${key.version}, and allow all later versions`,
+    confirmation: (key) =>
+      `block the versions of ${key.name} below ${key.version}, and allow all later versions`,
     calls: 'POST /keys/:name/min-version',
     body: buildVersionBody,
-    async shows(session, { items }, input) {
+    async print(session, { items }, input) {
       await showResult(
         session,
         { name: input.args.name, min_version: buildVersionBody(input).version },
@@ -118,7 +119,7 @@ export const KEY_COMMANDS = [
       'The version must be below the minimum, and no stored secret may use it. Until it is erased, "key undestroy" can restore it. After that, you need a backup of the keyring to read backups that use this version.',
     args: { ...args, version },
     examples: [['key destroy pillars 1 --yes', 'without asking']],
-    asks: (key) =>
+    confirmation: (key) =>
       `destroy version ${key.version} of ${key.name}: backups that use it can no longer be decrypted`,
     calls: 'POST /keys/:name/destroy',
     body: buildVersionBody,
@@ -141,7 +142,7 @@ async function waitForRewrap(session: Session, name: string, initial: Rewrap): P
   using progress = createProgress();
   let rewrap = initial;
   while (rewrap.state === 'running') {
-    progress.say(`${rewrap.run?.rewrapped ?? 0} rewrapped, ${rewrap.left} left`);
+    progress.update(`${rewrap.run?.rewrapped ?? 0} rewrapped, ${rewrap.left} left`);
     await delay(POLL_INTERVAL_MS, undefined, { signal: session.signal });
     rewrap = await session.api().call('GET /keys/:name/rewrap', { params: { name } });
   }

@@ -103,7 +103,7 @@ export const MASTER_COMMANDS = [
     details: 'The master’s Redis user is not deleted; remove it with ACL DELUSER.',
     args,
     examples: [['master delete salt-west --yes', 'without asking']],
-    asks: ({ id }) => `delete master ${id}`,
+    confirmation: ({ id }) => `delete master ${id}`,
     calls: 'DELETE /masters/:id',
   }),
   defineApiCommand('master enrol', {
@@ -115,7 +115,7 @@ export const MASTER_COMMANDS = [
     examples: [['master enrol salt-east --save enrol', 'save the token to a file']],
     calls: 'POST /masters/:id/enrolments',
     body: buildEnrollBody,
-    makesToken: true,
+    createsToken: true,
   }),
   defineApiCommand('master get', {
     summary: 'show a master and its token IDs',
@@ -131,7 +131,7 @@ export const MASTER_COMMANDS = [
     examples: [['master list', 'all of them']],
     calls: 'GET /masters',
     columns: { ID: 'id', ENVS: 'envs', 'UNKNOWN MINIONS': 'on_unknown_minion', TOKENS: 'token_ids' },
-    columnsForPerson: {
+    terminalColumns: {
       ID: 'id',
       ENVIRONMENTS: 'envs',
       'UNKNOWN MINIONS': 'on_unknown_minion',
@@ -179,7 +179,7 @@ export const MASTER_COMMANDS = [
     body: (input) => ({
       token_lifetime_s: parseOptionalSeconds('token-lifetime', input.options['token-lifetime']),
     }),
-    makesToken: true,
+    createsToken: true,
   }),
   defineApiCommand('master token delete', {
     summary: 'revoke one token of a master',
@@ -187,7 +187,7 @@ export const MASTER_COMMANDS = [
     examples: [
       ['master token delete salt-east 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking'],
     ],
-    asks: ({ id, jti }) => `revoke token ${jti} of master ${id}`,
+    confirmation: ({ id, jti }) => `revoke token ${jti} of master ${id}`,
     calls: 'DELETE /masters/:id/tokens/:jti',
     idField: 'jti',
   }),

@@ -254,7 +254,7 @@ async function writeAll(
     );
   using progress = createProgress();
   for (const [index, change] of changes.entries()) {
-    progress.say(`${index} of ${formatQuantity(changes.length, 'minion')} changed`);
+    progress.update(`${index} of ${formatQuantity(changes.length, 'minion')} changed`);
     const { etag, warnings = [] } = await writeChange(session, change).catch((error) => {
       if (changes.length > 1)
         session.out.note(

@@ -102,7 +102,7 @@ async function deleteUnseen(
   const shouldConfirm = !dryRun && !yes && canAsk();
   if (!json) await showTableIfAny(session, steps.map(toStepRow), COLUMNS);
   // The table may have gone to a file, so repeat the names before asking for confirmation.
-  if (shouldConfirm && !session.isForPerson)
+  if (shouldConfirm && !session.isHumanReadable)
     for (const { minion, reason } of deletions) out.note(`${formatMinion(minion)}: ${reason}`);
   if (!dryRun && deletions.length > 0) await confirm(describeDeletion(deletions, span), yes);
   const code = dryRun ? EXIT.ok : await deleteAll(session, deletions);
@@ -162,7 +162,7 @@ async function deleteAll(session: Session, deletions: readonly Step[]): Promise<
     try {
       // The progress line must be cleared before a refusal is printed.
       using progress = createProgress();
-      progress.say(count);
+      progress.update(count);
       await deleteIfUnchanged(session, step.minion);
     } catch (error) {
       if (!(error instanceof ColonnadeError && PER_MINION_ERROR_CODES.includes(error.code))) {

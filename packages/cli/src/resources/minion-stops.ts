@@ -113,7 +113,7 @@ async function readStops(api: Api, { master }: ModelMinion, { id }: Minion, coll
 }
 
 /** Every minion and every stop of one command needs the same collections. */
-const filesByModel = new WeakMap<ModelMinion, { ofFiles: string[]; pillars: Pillar[] }>();
+const filesByModel = new WeakMap<ModelMinion, { fileCollections: string[]; pillars: Pillar[] }>();
 
 async function readFiles(api: Api, model: ModelMinion) {
   const fileCollections: string[] = [];
@@ -121,8 +121,8 @@ async function readFiles(api: Api, model: ModelMinion) {
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(SINGLE_HOST_SUFFIX))
       fileCollections.push(id);
   const { pillars } = await readGrantedPillars(api, fileCollections);
-  filesByModel.set(model, { ofFiles: fileCollections, pillars });
-  return { ofFiles: fileCollections, pillars };
+  filesByModel.set(model, { fileCollections, pillars });
+  return { fileCollections, pillars };
 }
 
 /** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
@@ -132,13 +132,13 @@ async function findLiftingCollections(
   minion: Minion,
   stop: string,
 ): Promise<string[]> {
-  const { ofFiles, pillars } = filesByModel.get(model) ?? (await readFiles(api, model));
+  const { fileCollections, pillars } = filesByModel.get(model) ?? (await readFiles(api, model));
   const liftingCollections = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);
   if (stop !== `${STOP_PILLAR}/top` || liftingCollections.length === 0) return liftingCollections;
   const presentFiles = new Set(minion.rule_collections?.map(getFilePrefix));
-  return ofFiles.filter((id) => !presentFiles.has(getFilePrefix(id)));
+  return fileCollections.filter((id) => !presentFiles.has(getFilePrefix(id)));
 }
 
 /** A grain such as a serial number can give a minion a collection to itself, whose secrets are then its own. */

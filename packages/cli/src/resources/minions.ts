@@ -70,7 +70,7 @@ export const MINION_COMMANDS = [
     details: 'The minion becomes pending again the next time its inventory is sent.',
     args,
     examples: [['inventory delete salt-east shop-1.example --yes', 'without asking']],
-    asks: ({ id }) => `delete the inventory of ${id}`,
+    confirmation: ({ id }) => `delete the inventory of ${id}`,
     calls: 'DELETE /masters/:master/minions/:id/inventory',
     idField: 'minion_id',
   }),
@@ -98,7 +98,7 @@ export const MINION_COMMANDS = [
       RECEIVED: 'received_at',
       FACTS: 'facts',
     },
-    columnsForPerson: {
+    terminalColumns: {
       MASTER: 'master',
       MINION: 'minion_id',
       STATE: 'state',
@@ -136,7 +136,7 @@ export const MINION_COMMANDS = [
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
-    shows: (session, minion) => showResult(session, minion, printWarnings(session, minion), describeMinion),
+    print: (session, minion) => showResult(session, minion, printWarnings(session, minion), describeMinion),
   }),
   defineApiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',
@@ -150,7 +150,7 @@ export const MINION_COMMANDS = [
       AT: 'at',
       BY: 'by',
       WHAT: {
-        of: ({ op }) => (op === 'known' ? 'first recorded' : op),
+        format: ({ op }) => (op === 'known' ? 'first recorded' : op),
         piped: ({ op }) => op,
         csv: ({ op }) => op,
       },
@@ -194,7 +194,11 @@ export const MINION_COMMANDS = [
       // Scripts rely on the columns of earlier releases.
       const pipedColumns = state === undefined ? COLUMNS : COLUMNS_WITH_STATE;
       const columns =
-        gone || rekeyed || unseen ? COLUMNS_WITH_KEY : session.isForPerson ? TERMINAL_COLUMNS : pipedColumns;
+        gone || rekeyed || unseen
+          ? COLUMNS_WITH_KEY
+          : session.isHumanReadable
+            ? TERMINAL_COLUMNS
+            : pipedColumns;
       const selection = {
         master,
         collection,
@@ -227,7 +231,7 @@ export const MINION_COMMANDS = [
       'Hooks and subscribers see the old ID deleted and the new one registered, unless the new one has already registered itself. Certificates for the old name are reissued. Tasks and history stay with the old ID. You must change the host’s ID in Salt yourself.',
     args: { ...args, to: { help: 'the new ID' } },
     examples: [['minion rename salt-east shop-1.example shop-9.example --yes', 'without asking']],
-    asks: ({ id, to }) => `rename ${id} to ${to}, and run the deletion hooks for ${id}`,
+    confirmation: ({ id, to }) => `rename ${id} to ${to}, and run the deletion hooks for ${id}`,
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ id: to }),
   }),
@@ -249,8 +253,8 @@ export const MINION_COMMANDS = [
       ['minion set salt-east shop-1.example', 'in no collection'],
     ],
     calls: 'PUT /masters/:master/minions/:id',
-    mayBeMissing: true,
-    shows: showResultWithWarnings,
+    allowMissing: true,
+    print: showResultWithWarnings,
     body: ({ options: { collection } }) => ({ collections: [...collection] }),
     effect: (before, { args: { id }, options: { collection } }) =>
       describeListChange([id, 'collections'], before.collections ?? [], collection),

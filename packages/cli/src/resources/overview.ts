@@ -84,7 +84,7 @@ export const OVERVIEW_COMMANDS = [
         audit_id,
         ...parseTimeRange(options),
       };
-      const notes = session.isForPerson ? 'show' : undefined;
+      const notes = session.isHumanReadable ? 'show' : undefined;
       let unverified = 0;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
@@ -105,7 +105,7 @@ export const OVERVIEW_COMMANDS = [
         session,
         options.limit,
         read,
-        session.isForPerson ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
+        session.isHumanReadable ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
       );
       if (unverified === 0) return EXIT.ok;
       session.out.note(
@@ -152,7 +152,7 @@ export const OVERVIEW_COMMANDS = [
     calls: 'GET /masters/:master/minions/:id/changes',
     query: ({ options }) => parseTimeRange(options),
     columns: { TIME: 'at', ...CHANGE_COLUMNS },
-    columnsForPerson: { WHEN: 'at', ...CHANGE_COLUMNS },
+    terminalColumns: { WHEN: 'at', ...CHANGE_COLUMNS },
   }),
   defineApiCommand('minion count', {
     summary: 'count the minions of each master and collection',
@@ -185,7 +185,7 @@ export const OVERVIEW_COMMANDS = [
 /** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
 function getHealthFields(
   report: OperationResponse<'GET /health'>,
-  { out, isForPerson }: Session,
+  { out, isHumanReadable }: Session,
 ): OutputField[] {
   const isPiped = !out.isTerminal;
   const { problems, services, processes = [], members = [], minions, readers, ends: expiries } = report;
@@ -203,7 +203,7 @@ function getHealthFields(
           .at(-1);
         return [
           name,
-          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isForPerson ? `started ${formatAge(formatValue(since))}` : `since ${since}`}`,
+          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isHumanReadable ? `started ${formatAge(formatValue(since))}` : `since ${since}`}`,
         ];
       },
     ),
@@ -236,7 +236,7 @@ function getHealthFields(
       Map.groupBy(expiries, ({ kind }) => kind),
       ([kind, [first, ...later]]): OutputField => [
         `${kind}s`,
-        `${later.length + 1}, and the first expires ${isForPerson ? formatAge(formatValue(first?.at)) : first?.at} (${kind} ${first?.name})`,
+        `${later.length + 1}, and the first expires ${isHumanReadable ? formatAge(formatValue(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
     ...(isPiped ? expiries : []).map(

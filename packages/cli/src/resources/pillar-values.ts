@@ -80,7 +80,7 @@ export const PILLAR_VALUE_COMMANDS = [
       const content = await readContent(out, options, !options.secret);
       return { ...target, name, ...(await buildNewContent(out, content, options)) };
     },
-    async shows(session, pillar, _input, { value = null, is_secret, outline = null }) {
+    async print(session, pillar, _input, { value = null, is_secret, outline = null }) {
       await showResult(session, pillar, getPillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
       printSecretFieldNotes(session.out, outline, null);
@@ -100,7 +100,7 @@ export const PILLAR_VALUE_COMMANDS = [
       ['pillar get postgres --collection shop --field port', 'one field'],
     ],
     calls: 'GET /pillars/:pid',
-    async shows(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
+    async print(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
       if (field === undefined && !isValueOnly)
         return await showResult(session, pillar, getPillarFields, describePillar);
       const text =

@@ -37,7 +37,7 @@ export const PILLAR_COMMANDS = [
       ['pillar delete motd --base', 'with a confirmation prompt'],
       ['pillar delete motd --base --yes', 'without asking'],
     ],
-    asks({ pillar }, _pid, options) {
+    confirmation({ pillar }, _pid, options) {
       const target = parseTargetOptions(options);
       return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
     },
@@ -85,7 +85,7 @@ export const PILLAR_COMMANDS = [
       const target = parseTargetOptions({ ...options, master: minion === undefined ? undefined : master });
       // A recipe with `per: minion` has its own row, and its values would add one for each minion.
       const displayOptions = {
-        hidesGenerated: session.isForPerson && minion === undefined && name === undefined,
+        hidesGenerated: session.isHumanReadable && minion === undefined && name === undefined,
       };
       if (target === undefined && master === undefined)
         return await showMatchingPillars(session, 'POST /pillars/search', { name }, limit, displayOptions);
@@ -105,7 +105,7 @@ export const PILLAR_COMMANDS = [
       'to-minion': { value: 'ID', help: 'to this minion' },
       'to-master': {
         value: 'ID',
-        masterOf: 'to-minion',
+        minionOption: 'to-minion',
         help: 'that minion’s master; needed only if several masters have it',
       },
     },

@@ -43,7 +43,7 @@ export const PROPOSAL_COMMANDS = [
     calls: 'GET /proposals',
     columns: {
       ID: 'id',
-      STATE: { of: describeState, piped: formatState, csv: formatState },
+      STATE: { format: describeState, piped: formatState, csv: formatState },
       AUTHOR: 'author',
       CREATED: 'created_at',
       PROTECTIONS: 'protections',
@@ -175,7 +175,7 @@ async function showProposal(
   if (rawPlan === undefined) return await showEndedProposal(session, proposal);
   // A stale plan lists no changes, so fall back to the proposal's own list.
   if (rawPlan.changes.length === 0) await showResult(session, proposal, getProposalFields);
-  else if (session.isForPerson) await showLines(session, proposal, formatHeaderLines);
+  else if (session.isHumanReadable) await showLines(session, proposal, formatHeaderLines);
   else await showResult(session, proposal, getHeaderFields);
   const plan = decodeTree(toTolerantSchema(zProposalPlan), rawPlan);
   const review = buildReview(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
@@ -192,7 +192,7 @@ async function showProposal(
 }
 
 async function showEndedProposal(session: Session, proposal: Proposal): Promise<void> {
-  const fields = (record: Proposal) => getEndedFields(record, session.isForPerson);
+  const fields = (record: Proposal) => getEndedFields(record, session.isHumanReadable);
   if (proposal.written === undefined) return await showResult(session, proposal, fields);
   await showResult(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
   const { written } = decodeTree(toTolerantSchema(zProposalView), proposal);

@@ -50,7 +50,7 @@ export const PROTECTION_COMMANDS = [
       ],
     ],
     calls: 'PUT /protections/:id',
-    mayBeMissing: true,
+    allowMissing: true,
     body({ options }) {
       const { collection, base, approver, approvals, via, trust, token } = options;
       if (base === (collection !== undefined)) throw usageError('specify either --collection or --base');
@@ -65,7 +65,7 @@ export const PROTECTION_COMMANDS = [
         tokens: [...token],
       };
     },
-    shows: showSaved,
+    print: showSaved,
   }),
   defineCommand({
     path: 'protection trust',
@@ -106,7 +106,7 @@ export const PROTECTION_COMMANDS = [
         'propose the deletion to its approvers',
       ],
     ],
-    asks: ({ name }) => `delete protection ${name}`,
+    confirmation: ({ name }) => `delete protection ${name}`,
     calls: 'DELETE /protections/:id',
   }),
   defineApiCommand('protection get', {

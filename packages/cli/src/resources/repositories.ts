@@ -68,7 +68,7 @@ export const REPOSITORY_COMMANDS = [
     summary: 'delete a repository, keeping its pillars',
     args,
     examples: [['repository delete main --yes', 'without asking']],
-    asks: ({ name }) => `delete repository ${name}`,
+    confirmation: ({ name }) => `delete repository ${name}`,
     calls: 'DELETE /repositories/:id',
   }),
   defineApiCommand('repository get', {

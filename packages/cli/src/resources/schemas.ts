@@ -42,8 +42,8 @@ export const SCHEMA_COMMANDS = [
       ['schema set motd --collection shop --required', 'every member must get it'],
     ],
     calls: 'PUT /schemas/:id',
-    mayBeMissing: true,
-    find: findSchemaId,
+    allowMissing: true,
+    findId: findSchemaId,
     async body({ options: { schema, required } }, out) {
       if (schema === undefined && !required) throw usageError('specify --schema FILE, --required, or both');
       return { required, schema: schema === undefined ? true : await readDocument(schema, out) };
@@ -55,9 +55,9 @@ export const SCHEMA_COMMANDS = [
     args,
     options: SCOPE_OPTIONS,
     examples: [['schema delete timezone --base --yes', 'without asking']],
-    asks: (_, id) => `delete the schema ${id}`,
+    confirmation: (_, id) => `delete the schema ${id}`,
     calls: 'DELETE /schemas/:id',
-    find: findSchemaId,
+    findId: findSchemaId,
   }),
   defineApiCommand('schema get', {
     summary: 'show the schema of a pillar',
@@ -65,8 +65,8 @@ export const SCHEMA_COMMANDS = [
     options: SCOPE_OPTIONS,
     examples: [['schema get timezone --base', 'prints the JSON Schema as YAML']],
     calls: 'GET /schemas/:id',
-    find: findSchemaId,
-    shows: showSchema,
+    findId: findSchemaId,
+    print: showSchema,
   }),
   defineApiCommand('schema list', {
     summary: 'list the schemas of pillars',

@@ -70,7 +70,7 @@ async function readPreview(session: Session, body: RestoreRequest): Promise<Rest
   const request = { ...body, dry_run: true };
   let combined = await requestPage(session, request);
   while (typeof combined.next_cursor === 'string') {
-    progress.say(`${formatQuantity(countChanges(combined), 'change')} found`);
+    progress.update(`${formatQuantity(countChanges(combined), 'change')} found`);
     combined = joinPages(
       combined,
       await requestPage(session, { ...request, at: combined.at, cursor: combined.next_cursor }),
@@ -94,7 +94,7 @@ async function restorePages(
   let combined = await restorePage(preview.etag);
   try {
     while (typeof combined.next_cursor === 'string') {
-      progress.say(`${countChanges(combined)} of ${total} restored`);
+      progress.update(`${countChanges(combined)} of ${total} restored`);
       combined = joinPages(combined, await restorePage(combined.etag, combined.next_cursor));
     }
   } catch (error) {

@@ -12,7 +12,7 @@ export const TARGET_OPTIONS = {
   minion: { value: 'ID', help: 'target this minion' },
   master: {
     value: 'ID',
-    masterOf: 'minion',
+    minionOption: 'minion',
     help: 'the minion’s master; needed only if several masters have it',
   },
 } satisfies Record<string, OptionSpec>;
@@ -48,14 +48,14 @@ export const PILLAR_ARGUMENT = {
 export const PILLAR_LOOKUP = {
   args: PILLAR_ARGUMENT,
   options: TARGET_OPTIONS,
-  find: resolvePid,
+  findId: resolvePid,
   idField: 'pid',
 } as const;
 
 /** Like `PILLAR_LOOKUP`, but also finds a deleted pillar by name. */
 export const PILLAR_OR_DELETED_LOOKUP = {
   ...PILLAR_LOOKUP,
-  find: (api: Api, input: Parameters<typeof resolvePid>[1]) => resolvePid(api, input, { orDeleted: true }),
+  findId: (api: Api, input: Parameters<typeof resolvePid>[1]) => resolvePid(api, input, { orDeleted: true }),
 } as const;
 
 type Target =

@@ -101,7 +101,7 @@ export const TASK_COMMANDS = [
     summary: 'delete a finished or expired task and its pillars',
     args,
     examples: [['task delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
-    asks: ({ id }) => `delete task ${id} with its pillars`,
+    confirmation: ({ id }) => `delete task ${id} with its pillars`,
     calls: 'DELETE /tasks/:task_id',
   }),
   defineApiCommand('task get', {
@@ -132,7 +132,7 @@ export const TASK_COMMANDS = [
       CREATED: 'created_at',
       ENDED: 'ended_at',
     },
-    columnsForPerson: {
+    terminalColumns: {
       ID: 'id',
       TEMPLATE: 'tpl_id',
       STATE: formatTaskState,
@@ -163,6 +163,6 @@ export const TASK_COMMANDS = [
     args,
     examples: [['task token 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --save run', 'save the token to a file']],
     calls: 'POST /tasks/:task_id/token',
-    makesToken: true,
+    createsToken: true,
   }),
 ];

@@ -59,7 +59,7 @@ export const TEMPLATE_COMMANDS = [
         : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
       printSavedSecrets(session.out, pillars);
       if (session.json) return await session.out.json(defaults);
-      if (!session.isForPerson) return await showTable(session, defaults.items, PILLAR_COLUMNS);
+      if (!session.isHumanReadable) return await showTable(session, defaults.items, PILLAR_COLUMNS);
       if (isChange) session.out.note(`Saved your defaults for template ${id}`);
       if (isChange && defaults.items.length === 0) return;
       await showTable(session, defaults.items, {
@@ -73,7 +73,7 @@ export const TEMPLATE_COMMANDS = [
     summary: 'delete a task template and everyone’s defaults for it',
     args,
     examples: [['template delete deploy --yes', 'without asking']],
-    asks: ({ id }) => `delete template ${id} and everyone's defaults for it`,
+    confirmation: ({ id }) => `delete template ${id} and everyone's defaults for it`,
     calls: 'DELETE /tasks/templates/:tpl_id',
   }),
   defineCommand({

@@ -33,7 +33,7 @@ export const TOKEN_COMMANDS = [
       if ((user === undefined) === (jti === undefined)) throw usageError('specify --user or --jti');
       return { sub: user, jti };
     },
-    async shows(session, response) {
+    async print(session, response) {
       await showResult(session, response, ({ api_tokens: _, ...revocation }) => getAllFields(revocation));
       if (!session.json) await offerDeletion(session, response.api_tokens ?? []);
     },
@@ -42,7 +42,7 @@ export const TOKEN_COMMANDS = [
     summary: 'delete a revocation',
     args: { id: { help: 'revocation ID' } },
     examples: [['revocation delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
-    asks: ({ id }) => `delete revocation ${id}`,
+    confirmation: ({ id }) => `delete revocation ${id}`,
     calls: 'DELETE /revocations/:id',
   }),
   defineApiCommand('revocation list', {
@@ -50,7 +50,7 @@ export const TOKEN_COMMANDS = [
     examples: [['revocation list', 'all of them']],
     calls: 'GET /revocations',
     columns: { ID: 'id', USER: 'sub', JTI: 'jti', REVOKED: 'revoked_at', ENDS: 'ends_at' },
-    columnsForPerson: { ID: 'id', USER: 'sub', 'TOKEN ID': 'jti', REVOKED: 'revoked_at', EXPIRES: 'ends_at' },
+    terminalColumns: { ID: 'id', USER: 'sub', 'TOKEN ID': 'jti', REVOKED: 'revoked_at', EXPIRES: 'ends_at' },
   }),
   defineApiCommand('token create', {
     group: 'create and revoke API tokens for people and programs',
@@ -104,14 +104,14 @@ export const TOKEN_COMMANDS = [
       inventories_of: master,
       expires_in_s: parseOptionalSeconds('expires-in', expires),
     }),
-    makesToken: true,
+    createsToken: true,
   }),
   defineApiCommand('token delete', {
     summary: 'delete an API token, effective from the next request',
     details: 'This also closes the open proposals that were made with the token, and drops its approvals.',
     args: { id: { help: 'the token’s ID (not the token itself)' } },
     examples: [['token delete 5f1c9b7e02d4a683 --yes', 'without asking']],
-    asks: ({ id }) => `delete token ${id}`,
+    confirmation: ({ id }) => `delete token ${id}`,
     calls: 'DELETE /tokens/:id',
   }),
   defineApiCommand('token list', {
@@ -127,7 +127,7 @@ export const TOKEN_COMMANDS = [
       'LAST USED': 'last_used_at',
       EXPIRES: 'expires_at',
     },
-    columnsForPerson: {
+    terminalColumns: {
       ID: 'id',
       USER: 'sub',
       ROLES: formatRoles,

@@ -35,18 +35,23 @@ type Cell<Row> = (row: Row) => string;
 export type Columns<Row> = Readonly<
   Record<
     string,
-    keyof Row | { right: keyof Row } | Cell<Row> | { of: Cell<Row>; csv: Cell<Row>; piped?: Cell<Row> }
+    keyof Row | { right: keyof Row } | Cell<Row> | { format: Cell<Row>; csv: Cell<Row>; piped?: Cell<Row> }
   >
 >;
 
 function toTableColumns<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
-    if (typeof cell === 'function') return { title, of: cell };
+    if (typeof cell === 'function') return { title, format: cell };
     if (typeof cell === 'object' && 'csv' in cell) return { title, ...cell };
     if (typeof cell === 'object')
-      return { title, of: (row) => formatValue(row[cell.right] as Value), align: 'right' };
+      return { title, format: (row) => formatValue(row[cell.right] as Value), align: 'right' };
     const formatExact = (row: Row) => formatValue(row[cell] as Value);
-    return { title, of: (row) => formatPlainText(row[cell] as Value), piped: formatExact, csv: formatExact };
+    return {
+      title,
+      format: (row) => formatPlainText(row[cell] as Value),
+      piped: formatExact,
+      csv: formatExact,
+    };
   });
 }
 
@@ -60,7 +65,7 @@ export function showTable<Row>(
 
 /** For commands that end with their own summary, so that a person needs no other sign of an empty table. */
 export const showTableIfAny: typeof showTable = async (session, rows, columns) => {
-  if (rows.length > 0 || !session.isForPerson) await showTable(session, rows, columns);
+  if (rows.length > 0 || !session.isHumanReadable) await showTable(session, rows, columns);
 };
 
 /**
@@ -88,13 +93,17 @@ function formatSecrecy({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outli
 }
 
 export const SECRET_COLUMN = {
-  of: formatSecrecy,
+  format: formatSecrecy,
   csv: (pillar: Pick<Pillar, 'is_secret' | 'outline'>) =>
     pillar.outline === undefined ? formatSecrecy(pillar) : 'outline',
 };
 
 /** Scripts look for `root` in this column, so only a terminal shows `base`. */
-export const TARGET_COLUMN = { of: formatShortTarget, piped: formatScriptTarget, csv: formatScriptTarget };
+export const TARGET_COLUMN = {
+  format: formatShortTarget,
+  piped: formatScriptTarget,
+  csv: formatScriptTarget,
+};
 
 /** Outlines are masked in CSV, because importing the file would store their tags as strings. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
@@ -102,7 +111,10 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   TARGET: TARGET_COLUMN,
   NAME: 'name',
   SECRET: SECRET_COLUMN,
-  VALUE: { of: formatPillarValue, csv: ({ value, is_secret }) => formatPillarValue({ value, is_secret }) },
+  VALUE: {
+    format: formatPillarValue,
+    csv: ({ value, is_secret }) => formatPillarValue({ value, is_secret }),
+  },
   BY: 'updated_by',
   CHANGED: 'updated_at',
 };
@@ -140,9 +152,9 @@ export async function showResult<Result extends ValueObject>(
   fields: (result: Result) => readonly OutputField[],
   describe: ResultDescriber<Result> | undefined = fields === getAllFields ? describeRecord : undefined,
 ): Promise<void> {
-  const { out, json, isForPerson } = session;
+  const { out, json, isHumanReadable } = session;
   if (await printWriteSummary(session, value)) return;
-  if (isForPerson && describe !== undefined)
+  if (isHumanReadable && describe !== undefined)
     return await printDescription(out, await describe(value, session));
   await (json ? out.json(value) : out.fields(fields(value), { wraps: true }));
 }

@@ -35,7 +35,7 @@ export async function printDescription(out: Output, description: RecordDescripti
     await out.line('');
     const columns = Object.keys(rows[0]).map((title) => ({
       title,
-      of: (row: LabeledValues) => formatPlainText(row[title]),
+      format: (row: LabeledValues) => formatPlainText(row[title]),
     }));
     await out.table(columns).add(rows, { isComplete: true });
   }

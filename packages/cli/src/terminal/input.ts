@@ -84,7 +84,7 @@ export async function readValue(
   options: ValueOptions,
   { isSecret = false, mayBeEmpty: allowEmpty = false } = {},
 ): Promise<Value> {
-  const { input, where: source } = await readRawInput(options, isSecret);
+  const { input, source } = await readRawInput(options, isSecret);
   const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);
   const parsed = parseInput(input, format, source);
   const { value, isEmpty } = parsed;
@@ -112,13 +112,13 @@ async function readRawInput({ value, 'value-file': file }: ValueOptions, isSecre
   if (value !== undefined) {
     if (isSecret) throw usageError(SECRET_IN_COMMAND_LINE);
     if (file !== undefined) throw usageError('use either --value or --value-file, not both');
-    return { input: value, where: '--value' };
+    return { input: value, source: '--value' };
   }
   if (file !== undefined || process.stdin.isTTY !== true)
-    return { input: await readInput(file ?? '-'), where: describeSource(file ?? '-') };
+    return { input: await readInput(file ?? '-'), source: describeSource(file ?? '-') };
   if (!canAsk()) throw usageError('no value was provided: use --value-file or standard input');
   const input = await (isSecret ? askHiddenTwice('Secret') : ask('Value (JSON or text): '));
-  return { input, where: 'the typed value' };
+  return { input, source: 'the typed value' };
 }
 
 /** Returns the format given by --as or by the file extension. */

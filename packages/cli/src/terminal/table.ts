@@ -4,10 +4,10 @@ import { formatAge, truncateToSecond } from './times.ts';
 
 export type Column<Row> = {
   title: string;
-  of: (row: Row) => string;
-  /** Replaces `of` when output is piped. */
+  format: (row: Row) => string;
+  /** Replaces `format` when output is piped. */
   piped?: (row: Row) => string;
-  /** Replaces `of` in CSV. */
+  /** Replaces `format` in CSV. */
   csv?: (row: Row) => string;
   align?: 'right';
 };
@@ -61,14 +61,14 @@ const DROPPABLE_COLUMNS: readonly string[] = [
   'SECRET',
 ];
 
-/** Cells wider than `most` are truncated. */
-type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: number };
+/** Cells wider than `maxWidth` are truncated. */
+type SizedColumn<Row> = { column: Column<Row>; index: number; width: number; maxWidth: number };
 
 /** Fixes the column widths from the first rows, so that a long list can be printed in parts. */
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
   let savedLayout: SizedColumn<Row>[] | undefined;
-  const formatCell = ({ title, of }: Column<Row>, row: Row) =>
-    style.width === undefined ? of(row) : formatTimeCell(title, of(row));
+  const formatCell = ({ title, format }: Column<Row>, row: Row) =>
+    style.width === undefined ? format(row) : formatTimeCell(title, format(row));
   return {
     /** Formats rows as lines. The first call also returns the header. */
     render(rows: readonly Row[], { isComplete = false }: TableRenderOptions = {}): string[] {
@@ -108,9 +108,9 @@ function computeLayout<Row>(
 ): SizedColumn<Row>[] {
   let layout = columns.map((column, index) => ({
     column,
-    at: index,
+    index,
     width: widths[index] ?? 0,
-    most: Number.POSITIVE_INFINITY,
+    maxWidth: Number.POSITIVE_INFINITY,
   }));
   if (availableWidth === undefined) return layout;
   const isTooWide = (getWidth: (slot: SizedColumn<Row>) => number) =>
@@ -127,7 +127,7 @@ function computeLayout<Row>(
   }
   if (untruncatedSlot !== undefined)
     untruncatedSlot.width = Math.min(untruncatedSlot.width, MIN_READABLE_WIDTH);
-  for (const slot of layout.filter(isText)) slot.most = slot.width;
+  for (const slot of layout.filter(isText)) slot.maxWidth = slot.width;
   for (const group of [layout.filter(isText), layout.filter(canShrink)]) {
     for (
       let maxWidth = availableWidth;
@@ -135,15 +135,15 @@ function computeLayout<Row>(
       maxWidth--
     ) {
       for (const slot of group.filter(({ width }) => width > maxWidth))
-        Object.assign(slot, { width: maxWidth, most: maxWidth });
+        Object.assign(slot, { width: maxWidth, maxWidth });
     }
   }
   return layout;
 }
 
 function formatLine<Row>(cells: readonly string[], layout: readonly SizedColumn<Row>[]): string {
-  const padded = layout.map(({ column, at, width, most }) => {
-    const text = Number.isFinite(most) ? clipToWidth(cells[at] ?? '', most) : (cells[at] ?? '');
+  const padded = layout.map(({ column, index, width, maxWidth }) => {
+    const text = Number.isFinite(maxWidth) ? clipToWidth(cells[index] ?? '', maxWidth) : (cells[index] ?? '');
     const fill = ' '.repeat(Math.max(0, width - textWidth(text)));
     return column.align === 'right' ? fill + text : text + fill;
   });

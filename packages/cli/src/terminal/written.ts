@@ -27,7 +27,7 @@ export async function printWriteSummary(
   details: readonly string[] = [],
 ): Promise<boolean> {
   const { out, confirmation } = session;
-  if (!session.isForPerson) return false;
+  if (!session.isHumanReadable) return false;
   const outcomes = session.outcomes
     .splice(0)
     .map((rawOutcome) => decodeTree(toTolerantSchema(zWriteOutcome), rawOutcome));

@@ -7,20 +7,20 @@ const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audi
 export const AUDIT_KUBE_STEPS: readonly CliStep[] = [
   {
     command: 'audit import',
-    args: (context) => [context.kept.apiServerLog ?? '', '--dry-run'],
-    shows: /compared +[1-9]\d+\s+missing +0/,
-    reads: true,
+    args: (context) => [context.captured.apiServerLog ?? '', '--dry-run'],
+    output: /compared +[1-9]\d+\s+missing +0/,
+    readOnly: true,
   },
   {
     command: 'audit policy check',
     args: () => [POLICY],
-    shows: /RULE +LEVEL +MATCHES\s+rules\[0\] +None/,
-    reads: true,
+    output: /RULE +LEVEL +MATCHES\s+rules\[0\] +None/,
+    readOnly: true,
   },
   {
     command: 'audit policy explain',
     args: () => [POLICY, '--verb', 'get', '--resource', 'secrets'],
-    shows: /rule +rules\[\d+\]\s+level +Metadata\s+matches +resources: secrets/,
-    reads: true,
+    output: /rule +rules\[\d+\]\s+level +Metadata\s+matches +resources: secrets/,
+    readOnly: true,
   },
 ];

@@ -13,7 +13,7 @@ export const BULK_STEPS: readonly CliStep[] = [
     command: 'export',
     args: (context) => ['--output-file', getExportPath(context)],
     // On a terminal, it shows its progress and then clears the line.
-    shows: /^(?:\r[\d.]+ MiB)*\r?$/,
+    output: /^(?:\r[\d.]+ MiB)*\r?$/,
     json: 'none',
     async after(context) {
       assert.equal((await stat(getExportPath(context))).mode & 0o777, 0o600);
@@ -24,23 +24,29 @@ export const BULK_STEPS: readonly CliStep[] = [
       );
     },
   },
-  { command: 'export', args: () => ['--secrets', 'omit'], shows: /kind: pillar/, reads: true, json: 'none' },
+  {
+    command: 'export',
+    args: () => ['--secrets', 'omit'],
+    output: /kind: pillar/,
+    readOnly: true,
+    json: 'none',
+  },
   {
     command: 'import',
     args: (context) => [getExportPath(context), '--dry-run'],
-    shows: /update +pillar[\s\S]*pillars: 0 new, 1 changed/,
-    reads: true,
+    output: /update +pillar[\s\S]*pillars: 0 new, 1 changed/,
+    readOnly: true,
   },
   {
     command: 'import',
     args: (context) => [getExportPath(context), ...yesIfPiped(context)],
-    types: YES,
-    shows: /done, clock \d+/,
+    keystrokes: YES,
+    output: /done, clock \d+/,
   },
   {
     command: 'pillar search',
     args: (context) => ['--value', `hello ${context.mode}`, '--since', '1h'],
-    shows: /PID[\s\S]*motd/,
-    reads: true,
+    output: /PID[\s\S]*motd/,
+    readOnly: true,
   },
 ];

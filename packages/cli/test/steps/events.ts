@@ -1,17 +1,21 @@
 import path from 'node:path';
 import type { CliStep, StepContext } from '../support.ts';
 
-const serviceArgs = (context: StepContext) => [context.own('billing')];
-const keyDir = (context: StepContext) => path.join(context.dir, context.own('billing'));
+const serviceArgs = (context: StepContext) => [context.uniqueName('billing')];
+const keyDir = (context: StepContext) => path.join(context.dir, context.uniqueName('billing'));
 const keyFileArgs = (context: StepContext) => ['--key-file', path.join(keyDir(context), 'key')];
 
 /** These steps run in order, on a stack with an exchange and one pillar. */
 export const EVENT_STEPS: readonly CliStep[] = [
-  { command: 'bus exchange', args: (context) => ['--dir', context.dir], shows: /key is in \S+exchange\.key/ },
+  {
+    command: 'bus exchange',
+    args: (context) => ['--dir', context.dir],
+    output: /key is in \S+exchange\.key/,
+  },
   {
     command: 'service create',
     args: (context) => [...serviceArgs(context), '--type', 'paid', '--save', keyDir(context)],
-    shows: /-billing/,
+    output: /-billing/,
   },
   {
     command: 'service trust',
@@ -24,7 +28,7 @@ export const EVENT_STEPS: readonly CliStep[] = [
       '--audience',
       'colonnade',
     ],
-    shows: /Created enrollment \S+ of service \S+-billing; a host's key is colk_/,
+    output: /Created enrollment \S+ of service \S+-billing; a host's key is colk_/,
   },
   {
     command: 'subscription set',
@@ -32,61 +36,61 @@ export const EVENT_STEPS: readonly CliStep[] = [
       ...serviceArgs(context),
       'pillar.*',
       'shop:*',
-      `${context.own('billing')}:*`,
+      `${context.uniqueName('billing')}:*`,
       '--name-prefix',
       'app_',
     ],
-    shows: /Service \S+-billing now receives pillar\.\*, shop:\*/,
+    output: /Service \S+-billing now receives pillar\.\*, shop:\*/,
   },
   {
     command: 'events publish',
     args: (context) => ['paid', '[1.10]', ...keyFileArgs(context)],
-    shows: /^Published paid /,
+    output: /^Published paid /,
   },
-  { command: 'events receive', args: keyFileArgs, shows: /"data":\[1\.10\]/ },
+  { command: 'events receive', args: keyFileArgs, output: /"data":\[1\.10\]/ },
   {
     command: 'subscription get',
     args: serviceArgs,
-    shows: /dead_letters +0[\s\S]*app_/,
-    tells: /app_[\s\S]*dead letters +0/,
-    reads: true,
+    output: /dead_letters +0[\s\S]*app_/,
+    terminalOutput: /app_[\s\S]*dead letters +0/,
+    readOnly: true,
   },
   {
     command: 'subscription list',
     args: () => [],
-    shows: /-billing +pillar\.\*, .* inbox +\d+ +0/,
-    reads: true,
+    output: /-billing +pillar\.\*, .* inbox +\d+ +0/,
+    readOnly: true,
   },
-  { command: 'subscription secret', args: serviceArgs, shows: /^(?:secret +)?whsec_/m },
+  { command: 'subscription secret', args: serviceArgs, output: /^(?:secret +)?whsec_/m },
   {
     command: 'events list',
     args: () => ['pillar.*', '--since', '1h'],
-    shows: /colonnade\.pillar\.cre/,
-    reads: true,
+    output: /colonnade\.pillar\.cre/,
+    readOnly: true,
   },
-  { command: 'events retry-hooks', args: () => ['1'], shows: /Queued the hooks for event 1/ },
+  { command: 'events retry-hooks', args: () => ['1'], output: /Queued the hooks for event 1/ },
   {
     command: 'generation run',
     args: () => ['--wait'],
-    shows: /causes +asked for by[\s\S]*Fetch all information +\d+ ms/,
-    reads: true,
+    output: /causes +asked for by[\s\S]*Fetch all information +\d+ ms/,
+    readOnly: true,
   },
   {
     command: 'generation status',
     args: () => [],
-    shows: /running +-[\s\S]*last +\d/,
-    tells: /^No generation is running/,
-    reads: true,
+    output: /running +-[\s\S]*last +\d/,
+    terminalOutput: /^No generation is running/,
+    readOnly: true,
   },
-  { command: 'events replay', args: serviceArgs, shows: /no dead letters/ },
+  { command: 'events replay', args: serviceArgs, output: /no dead letters/ },
   {
     command: 'events discard',
     args: (context) => [...serviceArgs(context), '--yes'],
-    shows: /no dead letters/,
+    output: /no dead letters/,
   },
   {
     command: 'subscription delete',
     args: (context) => [...serviceArgs(context), '--yes'],
-    shows: /-billing/,
+    output: /-billing/,
   },
 ];

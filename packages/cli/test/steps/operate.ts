@@ -19,41 +19,41 @@ export const OPERATE_STEPS: readonly CliStep[] = [
     command: 'login',
     args: (context) => [
       '--url',
-      context.kept.url ?? '',
+      context.captured.url ?? '',
       '--token-file',
-      context.kept.tokenFile ?? '',
+      context.captured.tokenFile ?? '',
       '--profile',
       'main',
     ],
     env: getIsolatedEnv,
-    shows: /profile +main/,
+    output: /profile +main/,
     async after({ dir }) {
       const file = path.join(dir, 'config', 'colonnade', 'profiles.json');
       assert.equal((await stat(file)).mode & 0o777, 0o600);
     },
   },
-  { command: 'profile list', args: () => [], env: getIsolatedEnv, shows: /\* +main +http/, reads: true },
-  { command: 'profile use', args: () => ['main'], env: getIsolatedEnv, shows: /main/ },
-  { command: 'logout', args: () => [], env: getIsolatedEnv, shows: /removed the token from profile/ },
+  { command: 'profile list', args: () => [], env: getIsolatedEnv, output: /\* +main +http/, readOnly: true },
+  { command: 'profile use', args: () => ['main'], env: getIsolatedEnv, output: /main/ },
+  { command: 'logout', args: () => [], env: getIsolatedEnv, output: /removed the token from profile/ },
   {
     command: 'profile delete',
     args: (context) => ['main', ...yesIfPiped(context)],
     env: getIsolatedEnv,
-    types: YES,
-    shows: /removed/,
+    keystrokes: YES,
+    output: /removed/,
   },
-  { command: 'completion', args: () => ['bash'], shows: /complete -F _colonnade colonnade/, reads: true },
+  { command: 'completion', args: () => ['bash'], output: /complete -F _colonnade colonnade/, readOnly: true },
   {
     command: 'status',
     args: () => [],
-    shows: new RegExp(`audit-sink +${VERSION}.*pillar-api +${VERSION}.*AUDIT.*AUDIT/file +\\d+`, 'su'),
-    reads: true,
+    output: new RegExp(`audit-sink +${VERSION}.*pillar-api +${VERSION}.*AUDIT.*AUDIT/file +\\d+`, 'su'),
+    readOnly: true,
   },
   {
     command: 'bus creds',
     args: ({ dir }) => ['--dir', path.join(dir, 'nats')],
-    shows: /hook-runner +U[A-Z2-7]{55} +\S+hook-runner\.nk/,
-    reads: true,
+    output: /hook-runner +U[A-Z2-7]{55} +\S+hook-runner\.nk/,
+    readOnly: true,
     async after({ dir }) {
       const getNatsPath = (name: string) => path.join(dir, 'nats', name);
       assert.equal((await stat(getNatsPath('operator.nk'))).mode & 0o777, 0o600);
@@ -66,8 +66,8 @@ export const OPERATE_STEPS: readonly CliStep[] = [
   {
     command: 'bridge-key',
     args: ({ dir }) => [path.join(dir, 'bridge-key')],
-    shows: /[A-Za-z0-9+/]{43}=/,
-    reads: true,
+    output: /[A-Za-z0-9+/]{43}=/,
+    readOnly: true,
     async after({ dir }) {
       assert.equal((await stat(path.join(dir, 'bridge-key'))).mode & 0o777, 0o600);
     },
@@ -75,91 +75,98 @@ export const OPERATE_STEPS: readonly CliStep[] = [
   {
     command: 'audit find',
     args: () => ['--verb', 'create', '--resource', 'pillars', '--since', '1h'],
-    shows: /bootstrap-admin +(?:create +pillars\/root|20[01] .*created \S+ in base)/,
-    reads: true,
+    output: /bootstrap-admin +(?:create +pillars\/root|20[01] .*created \S+ in base)/,
+    readOnly: true,
     json: 'lines',
   },
   {
     command: 'audit list',
     args: () => ['--kind', 'change', '--resource', 'pillars', '--since', '1h'],
-    shows: /create +pillars +root|created \S+ in base/,
-    reads: true,
+    output: /create +pillars +root|created \S+ in base/,
+    readOnly: true,
   },
-  { command: 'health', args: () => [], shows: /problems +\d/, reads: true },
+  { command: 'health', args: () => [], output: /problems +\d/, readOnly: true },
   {
     command: 'audit tail',
     args: () => ['--lines', '3', '--once', '--verb', 'create', '--user', 'bootstrap-admin'],
-    shows: /bootstrap-admin {2}create/,
-    reads: true,
+    output: /bootstrap-admin {2}create/,
+    readOnly: true,
     json: 'lines',
   },
   {
     command: 'audit verify',
     args: () => [],
-    shows: /anchors that agree +\d+[\s\S]*first fault +none/,
-    reads: true,
+    output: /anchors that agree +\d+[\s\S]*first fault +none/,
+    readOnly: true,
   },
   {
     command: 'audit dead',
     args: () => [],
-    shows: /webhook {2}refused_by_webhook {2}HTTP 422 {2}seq 7 {2}poison-1/,
-    reads: true,
+    output: /webhook {2}refused_by_webhook {2}HTTP 422 {2}seq 7 {2}poison-1/,
+    readOnly: true,
     json: 'lines',
   },
   {
     command: 'events dead',
     args: () => ['--service', 'shop'],
-    shows:
+    output:
       /SERVICE +REASON[\s\S]*shop +schema_refused +data\.total: must be integer +[\w-]{36} +order\.placed +1/,
-    tells: /order\.placed from shop\nreason +schema_refused: data\.total: must be integer/,
-    reads: true,
+    terminalOutput: /order\.placed from shop\nreason +schema_refused: data\.total: must be integer/,
+    readOnly: true,
     json: 'lines',
   },
   {
     command: 'audit replay',
-    args: (context) => ['--verb', 'create', '--webhook-config', context.kept.webhook ?? '', '--qps', '1000'],
-    shows: /Sent [1-9]/,
+    args: (context) => [
+      '--verb',
+      'create',
+      '--webhook-config',
+      context.captured.webhook ?? '',
+      '--qps',
+      '1000',
+    ],
+    output: /Sent [1-9]/,
   },
   {
     command: 'store copy',
     args: (context) => [
       '--from',
-      `sqlite://${context.kept.store}`,
+      `sqlite://${context.captured.store}`,
       '--to',
       `sqlite://${path.join(context.dir, 'copy.sqlite')}`,
     ],
-    shows: /pillars +[1-9]\d* rows/,
+    output: /pillars +[1-9]\d* rows/,
   },
   {
     command: 'adopt',
     args: (context) => [
       '--store',
-      context.kept.mongo ?? '',
+      context.captured.mongo ?? '',
       '--by',
       'ann',
       ...mongoUserArgs(context),
       '--dry-run',
     ],
-    shows: /in place +yes[\s\S]*fit +1\n[\s\S]*confirm +[0-9a-f]{64}/,
-    reads: true,
+    output: /in place +yes[\s\S]*fit +1\n[\s\S]*confirm +[0-9a-f]{64}/,
+    readOnly: true,
   },
   {
     command: 'adopt',
     args: (context) => [
       '--store',
-      context.kept.mongo ?? '',
+      context.captured.mongo ?? '',
       '--by',
       'ann',
       ...mongoUserArgs(context),
       ...yesIfPiped(context),
     ],
-    types: YES,
-    shows: /adopted +1/,
+    keystrokes: YES,
+    output: /adopted +1/,
   },
 ];
 
-function mongoUserArgs({ kept }: StepContext): string[] {
-  return kept.mongoUser === undefined
+function mongoUserArgs({ captured }: StepContext): string[] {
+  return captured.mongoUser === undefined
     ? []
-    : ['--user', kept.mongoUser, '--password-file', kept.mongoPassword ?? ''];
+    : ['--user', captured.mongoUser, '--password-file', captured.mongoPassword ?? ''];
 }

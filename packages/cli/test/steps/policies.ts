@@ -1,49 +1,62 @@
 import type { CliStep, StepContext } from '../support.ts';
 
 const repositoryArgs = ({ dir }: StepContext) => ['--repository', dir];
-const getTechniqueId = ({ own }: StepContext) => `${own('motd')}/1.0`;
+const getTechniqueId = ({ uniqueName }: StepContext) => `${uniqueName('motd')}/1.0`;
 
 /**
  * Steps for techniques, directives and rules. They need `motd/`, `returns.json`, and the minions `web-1` and `db-1` on
  * the master `salt`.
  */
 export const POLICY_STEPS: readonly CliStep[] = [
-  { command: 'technique init', args: repositoryArgs, shows: /post\.write_technique\.commit/ },
+  { command: 'technique init', args: repositoryArgs, output: /post\.write_technique\.commit/ },
   {
     command: 'technique write',
     args: (context) => [`system/${getTechniqueId(context)}`, 'motd', ...repositoryArgs(context)],
-    shows: /^Created /m,
+    output: /^Created /m,
   },
-  { command: 'technique check', args: repositoryArgs, shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
-  { command: 'technique list', args: () => [], shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
-  { command: 'technique reload', args: repositoryArgs, shows: /ok +none/, reads: true },
+  {
+    command: 'technique check',
+    args: repositoryArgs,
+    output: /motd\/1\.0 +merged +Message +ok/,
+    readOnly: true,
+  },
+  { command: 'technique list', args: () => [], output: /motd\/1\.0 +merged +Message +ok/, readOnly: true },
+  { command: 'technique reload', args: repositoryArgs, output: /ok +none/, readOnly: true },
   {
     command: 'directive create',
-    args: (context) => [context.own('hello'), getTechniqueId(context), '--root'],
-    shows: /Created directive\/\w+-hello/,
+    args: (context) => [context.uniqueName('hello'), getTechniqueId(context), '--root'],
+    output: /Created directive\/\w+-hello/,
   },
   {
     command: 'rule set',
-    args: ({ own }) => ['base', '--minion', 'web-1', '--master', 'salt', '--directive', own('hello')],
-    shows: /rule\/base/,
+    args: ({ uniqueName }) => [
+      'base',
+      '--minion',
+      'web-1',
+      '--master',
+      'salt',
+      '--directive',
+      uniqueName('hello'),
+    ],
+    output: /rule\/base/,
   },
   {
     command: 'explain',
     args: () => ['web-1', '--master', 'salt'],
-    shows: /1\. \w+-motd\/1\.0 \(merged\)\s+base\/\w+-hello "base" > "Message", priority 5/,
-    reads: true,
+    output: /1\. \w+-motd\/1\.0 \(merged\)\s+base\/\w+-hello "base" > "Message", priority 5/,
+    readOnly: true,
   },
   {
     command: 'minion compliance',
     args: () => ['salt', 'db-1', '--returns', 'returns.json'],
-    shows: /no states for db-1: Minion did not return/,
-    reads: true,
+    output: /no states for db-1: Minion did not return/,
+    readOnly: true,
   },
   {
     command: 'technique delete',
     args: (context) => [getTechniqueId(context), ...repositoryArgs(context), '--yes'],
-    shows: /stays loaded/,
+    output: /stays loaded/,
     // The hook writes directly to the terminal, so this step needs a real one.
-    types: [],
+    keystrokes: [],
   },
 ];

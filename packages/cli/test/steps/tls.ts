@@ -5,28 +5,28 @@ export const TLS_STEPS: readonly CliStep[] = [
   {
     command: 'tls status',
     args: () => [],
-    shows: /NAME +READY[\s\S]*common +True +Rotated[\s\S]*held +False +Paused/,
-    reads: true,
+    output: /NAME +READY[\s\S]*common +True +Rotated[\s\S]*held +False +Paused/,
+    readOnly: true,
     code: 8,
   },
   {
     command: 'tls status',
     args: () => ['common'],
-    shows:
+    output:
       /source +ingress\/ingress-tls[\s\S]*Ready +True since [\s\S]*secrets +1 unchanged[\s\S]*shop\.test +- +127\.0\.0\.1 +[0-9a-f]{12} +the source/,
-    reads: true,
+    readOnly: true,
   },
   {
     command: 'tls plan',
     args: () => ['common'],
-    shows: /nothing would be changed/,
-    reads: true,
+    output: /nothing would be changed/,
+    readOnly: true,
   },
   {
     command: 'tls plan',
     args: () => ['held'],
-    shows: /1 +secret +bare +create +it does not exist[\s\S]*2 +secret +other +update[\s\S]*blocked: Paused/,
-    reads: true,
+    output: /1 +secret +bare +create +it does not exist[\s\S]*2 +secret +other +update[\s\S]*blocked: Paused/,
+    readOnly: true,
     code: 8,
   },
 ];

@@ -32,13 +32,13 @@ export function useLoad<T>(
   pollIntervalMs?: number,
 ): LoadState<T> {
   const currentKey = [...queryKey, revision.value];
-  const [state, setState] = useState<{ data?: T; error?: Error; answers: unknown[] }>({ answers: [] });
+  const [state, setState] = useState<{ data?: T; error?: Error; loadedKey: unknown[] }>({ loadedKey: [] });
   const [attempt, setAttempt] = useState(0);
   const retry = () => setAttempt((count) => count + 1);
   useLayoutEffect(() => {
     const controller = new AbortController();
     const settle = (outcome: { data?: T; error?: Error }) => {
-      if (!controller.signal.aborted) setState({ ...outcome, answers: currentKey });
+      if (!controller.signal.aborted) setState({ ...outcome, loadedKey: currentKey });
     };
     Promise.resolve(read(controller.signal)).then(
       (data) => settle({ data }),
@@ -46,7 +46,7 @@ export function useLoad<T>(
     );
     return () => controller.abort();
   }, [...currentKey, attempt]);
-  const isStale = currentKey.some((keyPart, index) => keyPart !== state.answers[index]);
+  const isStale = currentKey.some((keyPart, index) => keyPart !== state.loadedKey[index]);
   const delayMs = isTransient(state.error) ? RETRY_SECONDS * 1000 : state.error ? undefined : pollIntervalMs;
   useEffect(() => {
     if (delayMs === undefined || isStale || !isTabVisible.value) return;
@@ -57,14 +57,14 @@ export function useLoad<T>(
 }
 
 /**
- * Like `useLoad`, but for a paged list. `more` loads the next page, and is undefined after the last one. It also stops
+ * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. It also stops
  * the polling, which would drop the later pages.
  */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
   queryKey: readonly unknown[],
   pollIntervalMs?: number,
-): LoadState<T[]> & { more?: () => void } {
+): LoadState<T[]> & { loadMore?: () => void } {
   const [isPolled, setPolled] = useState(true);
   useEffect(() => setPolled(true), queryKey);
   const firstPage = useLoad(
@@ -93,7 +93,7 @@ export function usePages<T>(
     ...firstPage,
     data: page?.items,
     error: firstPage.error ?? currentAccumulated?.error,
-    more: page?.next_cursor ? loadMore : undefined,
+    loadMore: page?.next_cursor ? loadMore : undefined,
   };
 }
 

@@ -30,7 +30,7 @@ async function readProposalsInState(state: ProposalState, signal: AbortSignal): 
  */
 export async function readProposalActions(
   signal: AbortSignal,
-): Promise<{ proposal: ProposalView; turn: string | undefined }[]> {
+): Promise<{ proposal: ProposalView; action: string | undefined }[]> {
   const waiting = await readWaitingProposals(signal);
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
   const findAction = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
@@ -45,5 +45,5 @@ export async function readProposalActions(
       ? 'Approve'
       : undefined;
   };
-  return waiting.map((proposal) => ({ proposal, turn: findAction(proposal) }));
+  return waiting.map((proposal) => ({ proposal, action: findAction(proposal) }));
 }

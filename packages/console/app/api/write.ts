@@ -11,13 +11,13 @@ import { canOverride, canOverrideAny } from './protections.ts';
  * collection web`.
  */
 export type WriteTarget = { pillarenv: string; name?: string; what?: string };
-export type WriteDecision = { way: 'write' | 'propose' | 'emergency'; reason: string };
+export type WriteDecision = { mode: 'write' | 'propose' | 'emergency'; reason: string };
 export type WritePrompt = {
-  subject: WriteTarget;
+  target: WriteTarget;
   repository: string | undefined;
-  held?: { protections: string[]; mayOverride: boolean };
+  held?: { protections: string[]; canOverride: boolean };
   /** The message with which a schema refused the write. Only an emergency can still save it. */
-  misfit?: string;
+  schemaViolation?: string;
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a reply cancels the write. */
@@ -72,14 +72,14 @@ export async function submitWrite<N extends OperationName>(
 ): Promise<ApiResponse<N>> {
   const attempt = JSON.stringify([user.value?.sub, target.pillarenv, target.name, target.what, reason]);
   let suggestedReason = lastFailedWrite?.attempt === attempt ? lastFailedWrite.reason : reason;
-  const askUser = async (prompt: Omit<WritePrompt, 'subject' | 'reason' | 'settle'>, refusal: Error) => {
-    const decision = await showPrompt({ ...prompt, subject: target, reason: suggestedReason }, refusal);
+  const askUser = async (prompt: Omit<WritePrompt, 'target' | 'reason' | 'settle'>, refusal: Error) => {
+    const decision = await showPrompt({ ...prompt, target, reason: suggestedReason }, refusal);
     suggestedReason = decision.reason;
     lastFailedWrite = { attempt, reason: suggestedReason };
     return decision;
   };
-  const send = async ({ way, reason }: WriteDecision) => {
-    const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
+  const send = async ({ mode, reason }: WriteDecision) => {
+    const query = { ...(request.query as object), ...(mode !== 'write' && { [mode]: 'true' }) };
     const headers = withReason(reason, {
       ...request.headers,
       ...(OPERATIONS_WITH_WARNINGS.includes(name) && WARNINGS_HEADER),
@@ -93,20 +93,20 @@ export async function submitWrite<N extends OperationName>(
   const repository = await findOwningRepository(target.pillarenv).catch(() => undefined);
   const firstDecision: WriteDecision =
     repository === undefined
-      ? { way: 'write', reason }
+      ? { mode: 'write', reason }
       : await askUser({ repository }, new Error(`a change to the repository ${repository} needs a reason`));
   try {
     return await send(firstDecision);
   } catch (error) {
     if (isSchemaViolation(error) && (await canOverrideAny()))
-      return await send(await askUser({ repository, misfit: error.message }, error));
+      return await send(await askUser({ repository, schemaViolation: error.message }, error));
     const { protections } = getErrorDetails(error, 'held') ?? {};
     if (protections === undefined) throw error;
     const holdMessage = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
-    const held = { protections, mayOverride: await canOverride(protections) };
+    const held = { protections, canOverride: await canOverride(protections) };
     const decision = await askUser({ repository, held }, new Error(holdMessage));
     const response = await send(decision);
-    if (decision.way === 'propose') throw new Proposed((response as ProposalView).id);
+    if (decision.mode === 'propose') throw new Proposed((response as ProposalView).id);
     return response;
   }
 }

@@ -18,7 +18,7 @@ type Field = Value | undefined;
  * changed.
  */
 export type MergeConflict = { path: string[]; kind: 'value' | 'order' | 'deleted' };
-export type ThreeWayMergeResult = { outline: Value; clashes: MergeConflict[] };
+export type ThreeWayMergeResult = { outline: Value; conflicts: MergeConflict[] };
 
 /** Whether an outline is a mapping whose fields are merged individually. */
 export function hasFields(outline: Field): outline is ValueObject {
@@ -35,7 +35,7 @@ export function mergeThreeWay(base: Value, mine: Value, theirs: Value): ThreeWay
   // Only the secrets of the stored version can be kept.
   const storedSecretIds = new Set(listSealedFields(theirs).map(({ id }) => id));
   return listSealedFields(outline).every(({ id }) => storedSecretIds.has(id))
-    ? { outline, clashes: conflicts }
+    ? { outline, conflicts }
     : undefined;
 }
 

@@ -46,8 +46,10 @@ export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
   // A draft must stay accessible even if its pillar was deleted or pillar-api is down.
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
-    <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} what="the pillar">
-      {(opened) => <Form task={task} minion={minion} opened={opened} isGone={hasStatus(loaded.error, 404)} />}
+    <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} subject="the pillar">
+      {(opened) => (
+        <Form task={task} minion={minion} opened={opened} isDeleted={hasStatus(loaded.error, 404)} />
+      )}
     </Await>
   );
 }
@@ -56,8 +58,8 @@ function Form({
   task,
   minion,
   opened,
-  isGone: isDeleted,
-}: EditorRequest<ChangeTask> & { opened: PillarView; isGone: boolean }) {
+  isDeleted,
+}: EditorRequest<ChangeTask> & { opened: PillarView; isDeleted: boolean }) {
   const [pillar, setPillar] = useState(opened);
   const [draft, update] = useDraft(task, () => createDraft(task, opened));
   const [overwrites, setOverwrites] = useState(false);
@@ -76,7 +78,7 @@ function Form({
     hasConflict && (isSecret || hasSecrecyChanged || !isSameContent(getContent(base), stored));
   const combined =
     hasTheirValue && mine && !isSecret ? mergeContent(getContent(base), mine, stored) : undefined;
-  const conflicts = combined?.clashes ?? [];
+  const conflicts = combined?.conflicts ?? [];
   const keepsNothing = combined && mine && conflicts.length > 0 && isSameContent(combined, mine);
   const merged = keepsNothing ? undefined : combined;
   const desired = merged && !overwrites ? merged : mine;
@@ -165,11 +167,11 @@ function Form({
       <ValueField
         entry={entry}
         isSecret={isSecret}
-        remarks={[
+        diagnostics={[
           ...getTextDiagnostics(entry, parsed, isSecret),
           ...(isChanged && !isSecret ? getChangeDiagnostics(stored.outline, desired.outline) : []),
         ]}
-        first={getContent(base).outline}
+        initialValue={getContent(base).outline}
         pillarenv={pillar.pillarenv}
         minion={minion}
         onChange={(newEntry) => update({ entry: newEntry })}

@@ -128,7 +128,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
         <ValueField
           entry={entry}
           isSecret={isSecret}
-          remarks={[
+          diagnostics={[
             ...getTextDiagnostics(entry, parsed, isSecret),
             ...problems,
             ...keptPaths.map((path) => ({
@@ -141,7 +141,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
               text: `${path} would not be secret here`,
             })),
           ]}
-          first={initialValue}
+          initialValue={initialValue}
           pillarenv={pillarenv}
           minion={minion}
           takesFocus={task.name !== undefined}

@@ -16,7 +16,7 @@ type Undo = () => Promise<unknown>;
  * `options` is the value that the scope's `colonnade_merge` needs in order to merge a name. It is undefined if the name
  * is already merged.
  */
-export type MergeSettings = { own?: PillarView; options?: Value; appends: boolean };
+export type MergeSettings = { ownPillar?: PillarView; options?: Value; appends: boolean };
 
 /** @throws ApiError */
 export async function readMergeSettings(pillarenv: string, name: string): Promise<MergeSettings> {
@@ -28,7 +28,7 @@ export async function readMergeSettings(pillarenv: string, name: string): Promis
   if (strategy !== 'whole') return { appends: strategy !== 'deep' };
   const ownPillar = pillars.find((pillar) => pillar.pillarenv === pillarenv);
   return {
-    own: ownPillar,
+    ownPillar,
     options: toOrderedObject([...(ownPillar ? listStrategies(ownPillar) : []), [name, 'deep']]),
     appends: false,
   };
@@ -70,13 +70,13 @@ export async function createPillar(
 }
 
 async function enableMerging(pillarenv: string, name: string, reason: string): Promise<Undo | undefined> {
-  const { own, options } = await readMergeSettings(pillarenv, name);
+  const { ownPillar, options } = await readMergeSettings(pillarenv, name);
   if (options === undefined) return undefined;
   try {
-    const saved = await (own
-      ? saveValue(own, options, reason)
+    const saved = await (ownPillar
+      ? saveValue(ownPillar, options, reason)
       : postPillar(pillarenv, MERGE_OPTIONS_PILLAR, { value: options }, reason));
-    return () => restorePillar(saved, saved.clock, own?.clock ?? 'deleted');
+    return () => restorePillar(saved, saved.clock, ownPillar?.clock ?? 'deleted');
   } catch (error) {
     if (!(error instanceof Proposed)) throw error;
     // Stop here, because a second proposal could be applied without the first.

@@ -16,7 +16,7 @@ export type Syntax = 'text' | 'yaml' | 'json';
 export type EditorEntry = { text: string; syntax: Syntax; isCrlf?: boolean };
 /** A message for the user. Line numbers start at 1. */
 export type EditorDiagnostic = { text: string; line?: number };
-export type ParsedEntry = Partial<ParsedInput> & { fault?: EditorDiagnostic };
+export type ParsedEntry = Partial<ParsedInput> & { problem?: EditorDiagnostic };
 
 /** The maximum nesting depth that pillar-api allows. */
 const MAX_DEPTH = 32;
@@ -68,7 +68,7 @@ export function parseEntry({ text, syntax, isCrlf }: EditorEntry, isSecret: bool
   } catch (error) {
     const { message, line } = error as Error & { line?: number };
     return {
-      fault: { text: message, line: parsed ? findMarkerLine(exactText, parsed.value, message) : line },
+      problem: { text: message, line: parsed ? findMarkerLine(exactText, parsed.value, message) : line },
     };
   }
 }

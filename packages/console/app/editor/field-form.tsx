@@ -29,7 +29,7 @@ export function FieldForm({ task }: { task: FieldTask }) {
     );
   }, []);
   return (
-    <Await loaded={loaded} what="the pillar">
+    <Await loaded={loaded} subject="the pillar">
       {({ name, pillarenv }) => <Form task={task} name={name} pillarenv={pillarenv} />}
     </Await>
   );
@@ -91,7 +91,7 @@ function Form({ task, ...initialLocation }: PillarLocation & { task: FieldTask }
       <ValueField
         entry={draft.entry}
         isSecret
-        remarks={getTextDiagnostics(draft.entry, parsed, true)}
+        diagnostics={getTextDiagnostics(draft.entry, parsed, true)}
         pillarenv={fieldLocation.pillarenv}
         onChange={(entry) => update({ entry })}
       />

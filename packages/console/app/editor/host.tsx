@@ -29,7 +29,7 @@ function Dialog({ opened }: { opened: EditorRequest }) {
   useEffect(() => () => void setTimeout(restoreLostFocus), []);
   return (
     <dialog ref={dialog} class="editor" aria-label="Editor" onCancel={closeEditor}>
-      <Await loaded={loaded} what="the editor">
+      <Await loaded={loaded} subject="the editor">
         {({ Form }) => <Form {...opened} />}
       </Await>
       <Button class="bare" label="Close the editor" onClick={closeEditor}>

@@ -16,8 +16,8 @@ export function getTextDiagnostics(
   parsed: ParsedEntry,
   isSecret: boolean,
 ): EditorDiagnostic[] {
-  const { value = null, fault, respellings = [], omissions = [] } = parsed;
-  if (fault !== undefined) return [{ ...fault, text: `This cannot be saved: ${fault.text}` }];
+  const { value = null, problem, respellings = [], omissions = [] } = parsed;
+  if (problem !== undefined) return [{ ...problem, text: `This cannot be saved: ${problem.text}` }];
   const toLineDiagnostic = (line: number, message: string): EditorDiagnostic => ({
     line,
     text: `Line ${line}: ${message}`,

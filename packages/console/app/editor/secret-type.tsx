@@ -60,6 +60,6 @@ function getTypeWarning(value: Value, oldType: ValueType | null): string | undef
 /** Explains why a string that starts like JSON is not valid JSON. Returns an empty string for any other value. */
 function describeJsonProblem(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
-  const { fault } = parseEntry({ text, syntax: 'json' }, true);
-  return fault === undefined ? '' : ` It is not valid JSON: ${fault.text}.`;
+  const { problem } = parseEntry({ text, syntax: 'json' }, true);
+  return problem === undefined ? '' : ` It is not valid JSON: ${problem.text}.`;
 }

@@ -21,9 +21,9 @@ type FieldProps = {
   entry: EditorEntry;
   /** Whether the whole text is a secret and must be masked. */
   isSecret: boolean;
-  remarks: EditorDiagnostic[];
+  diagnostics: EditorDiagnostic[];
   /** The value that the editor started with. */
-  first?: Value;
+  initialValue?: Value;
   /** References can name the pillars of this pillarenv. */
   pillarenv: string;
   minion?: MinionId;
@@ -40,8 +40,8 @@ const SECRET_SYNTAXES = { text: 'Text', json: 'JSON' };
 export function ValueField({
   entry,
   isSecret,
-  remarks,
-  first,
+  diagnostics,
+  initialValue,
   pillarenv,
   minion,
   takesFocus = true,
@@ -49,9 +49,9 @@ export function ValueField({
 }: FieldProps) {
   const view = useRef<EditorView>(null);
   const { run, error } = useAction();
-  const { getPaths, fault } = usePaths(pillarenv, minion);
+  const { getPaths, pathsError } = usePaths(pillarenv, minion);
   const chooseSyntax = (syntax: Syntax) =>
-    onChange(isSecret ? { ...entry, syntax } : switchSyntax(entry, syntax, first));
+    onChange(isSecret ? { ...entry, syntax } : switchSyntax(entry, syntax, initialValue));
   return (
     <div class="value-field">
       <div class="row">
@@ -85,15 +85,15 @@ export function ValueField({
         entry={entry}
         isSecret={isSecret}
         takesFocus={takesFocus}
-        lines={remarks.flatMap(({ line }) => line ?? [])}
+        lines={diagnostics.flatMap(({ line }) => line ?? [])}
         view={view}
         getPaths={getPaths}
         onChange={onChange}
       />
       <ActionError error={error} />
-      {fault && <p class="faint">Could not load path suggestions: {fault.message}.</p>}
+      {pathsError && <p class="faint">Could not load path suggestions: {pathsError.message}.</p>}
       <div class="remarks" role="status">
-        {remarks.slice(0, MAX_DIAGNOSTICS_SHOWN).map(({ text, line }) => (
+        {diagnostics.slice(0, MAX_DIAGNOSTICS_SHOWN).map(({ text, line }) => (
           <p class="alarm">
             {text}.{' '}
             {line !== undefined && (
@@ -103,8 +103,8 @@ export function ValueField({
             )}
           </p>
         ))}
-        {remarks.length > MAX_DIAGNOSTICS_SHOWN && (
-          <p class="faint">And {remarks.length - MAX_DIAGNOSTICS_SHOWN} more.</p>
+        {diagnostics.length > MAX_DIAGNOSTICS_SHOWN && (
+          <p class="faint">And {diagnostics.length - MAX_DIAGNOSTICS_SHOWN} more.</p>
         )}
       </div>
     </div>
@@ -129,5 +129,5 @@ function usePaths(pillarenv: string, minion: MinionId | undefined) {
       return paths;
     };
   }, [pillarenv]);
-  return { getPaths, fault: pathsError };
+  return { getPaths, pathsError };
 }

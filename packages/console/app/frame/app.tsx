@@ -93,9 +93,9 @@ function Screen({ path, health }: { path: string[]; health: LoadState<HealthRepo
     );
   }
   const view = findSystemView(path);
-  if (view && !canReadEstate()) return <AccessDenied what="the state of the installation" />;
+  if (view && !canReadEstate()) return <AccessDenied subject="the state of the installation" />;
   if (screen === 'minions' && second && !canReadEstate())
-    return <AccessDenied what="everything a minion gets" />;
+    return <AccessDenied subject="everything a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;

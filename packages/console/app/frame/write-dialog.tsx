@@ -21,22 +21,22 @@ export function WriteDialog() {
     },
     [],
   );
-  return prompt ? <Dialog key={prompt} question={prompt} /> : null;
+  return prompt ? <Dialog key={prompt} prompt={prompt} /> : null;
 }
 
-function Dialog({ question }: { question: WritePrompt }) {
-  const { subject, repository, held, misfit } = question;
+function Dialog({ prompt }: { prompt: WritePrompt }) {
+  const { target, repository, held, schemaViolation } = prompt;
   const dialog = useRef<HTMLDialogElement>(null);
-  const { reason, field } = useReason('Reason', question.reason);
+  const { reason, field } = useReason('Reason', prompt.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const finish = (mode?: WriteDecision['way']) => {
+  const finish = (mode?: WriteDecision['mode']) => {
     // Closing the dialog restores the focus.
     dialog.current?.close();
-    writePrompts.value = writePrompts.value.filter((other) => other !== question);
-    question.settle(mode && reason ? { way: mode, reason } : undefined);
+    writePrompts.value = writePrompts.value.filter((other) => other !== prompt);
+    prompt.settle(mode && reason ? { mode, reason } : undefined);
   };
-  const { title, action, way } = getPrimaryAction(question);
-  const emergencyButton = held?.mayOverride && (
+  const { title, action, mode } = getPrimaryAction(prompt);
+  const emergencyButton = held?.canOverride && (
     <Button class="urgent" disabled={!reason} onClick={() => finish('emergency')}>
       Emergency
     </Button>
@@ -52,14 +52,14 @@ function Dialog({ question }: { question: WritePrompt }) {
       <ConfirmForm
         title={title}
         action={action}
-        onConfirm={reason ? async () => finish(way) : undefined}
+        onConfirm={reason ? async () => finish(mode) : undefined}
         asksReason={false}
         onCancel={() => finish()}
         otherButton={emergencyButton}
       >
         <div id="asked">
           <p>
-            Your change to <TargetName {...subject} /> is not saved yet.
+            Your change to <TargetName {...target} /> is not saved yet.
           </p>
           {repository && (
             <p>
@@ -68,8 +68,8 @@ function Dialog({ question }: { question: WritePrompt }) {
             </p>
           )}
           {held && <p>If you propose it, it can be applied once it has enough approvals.</p>}
-          {misfit && <p class="alarm">{escapeInvisible(misfit)}.</p>}
-          {(emergencyButton || misfit) && (
+          {schemaViolation && <p class="alarm">{escapeInvisible(schemaViolation)}.</p>}
+          {(emergencyButton || schemaViolation) && (
             <p>Emergency saves it immediately and raises an alert until an approver acknowledges it.</p>
           )}
         </div>
@@ -80,16 +80,17 @@ function Dialog({ question }: { question: WritePrompt }) {
 }
 
 /** Returns the dialog's title, the label of its main button, and what that button does. */
-function getPrimaryAction({ repository, held, misfit }: WritePrompt): {
+function getPrimaryAction({ repository, held, schemaViolation }: WritePrompt): {
   title: string;
   action: string;
-  way: WriteDecision['way'];
+  mode: WriteDecision['mode'];
 } {
-  if (misfit !== undefined) return { title: 'Refused by a schema', action: 'Emergency', way: 'emergency' };
+  if (schemaViolation !== undefined)
+    return { title: 'Refused by a schema', action: 'Emergency', mode: 'emergency' };
   if (held === undefined)
-    return { title: `Owned by the repository ${repository}`, action: 'Save', way: 'write' };
+    return { title: `Owned by the repository ${repository}`, action: 'Save', mode: 'write' };
   const title = `Held by the ${pluralize(held.protections.length, 'protection')} ${held.protections.join(', ')}`;
-  return { title, action: 'Propose', way: 'propose' };
+  return { title, action: 'Propose', mode: 'propose' };
 }
 
 function TargetName({ pillarenv, name, what }: WriteTarget) {

@@ -19,11 +19,11 @@ export function Button({ label, onClick, ...rest }: ButtonProps) {
 }
 
 /** A filter input bound to `q` in the URL. Enter or the down arrow moves the focus to the list. */
-export function FilterInput({ label, isOff }: { label: string; isOff?: boolean }) {
+export function FilterInput({ label, isDisabled }: { label: string; isDisabled?: boolean }) {
   return (
     <input
       type="search"
-      disabled={isOff}
+      disabled={isDisabled}
       aria-label={label}
       placeholder={label}
       autocomplete="off"

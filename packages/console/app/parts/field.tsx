@@ -29,7 +29,7 @@ export type FieldContext = {
    * Returns the scope and name of a secret field's pillar. It is undefined when viewing the past, where secrets cannot
    * be revealed or changed.
    */
-  placeOf?: (pid: string) => { pillarenv: string; name: string } | undefined;
+  findPillar?: (pid: string) => { pillarenv: string; name: string } | undefined;
 };
 
 /** Shows a leaf field. A secret gets a lock icon and actions, and a reference gets a link. */
@@ -38,13 +38,13 @@ export function Field({
   field: row,
   linkTarget,
   minion,
-  placeOf,
+  findPillar,
 }: FieldContext & { name: string; field: ExplainedField }) {
   const [isChanging, setChanging] = useState(false);
   const { path, pid = '', field = '', from, fault, refers_to: targets = [] } = row;
   const marker = row.marker as ValueObject;
   const tag = getMarkerTag(row.marker);
-  const pillar = tag === '!sealed' || tag === '!generate' ? placeOf?.(pid) : undefined;
+  const pillar = tag === '!sealed' || tag === '!generate' ? findPillar?.(pid) : undefined;
   const isPerMinion = tag === '!generate' && getRecipe(marker).per === 'minion';
   const revealTarget = isPerMinion
     ? row.generated_pid && { pid: row.generated_pid, field: '' }
@@ -68,7 +68,7 @@ export function Field({
         <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toClipboardText(plain)} />
       )}
       {pillar && revealTarget && !isChanging && (
-        <Secret key={formatShortValue({ outline: marker })} place={pillar} {...revealTarget}>
+        <Secret key={formatShortValue({ outline: marker })} pillar={pillar} {...revealTarget}>
           {hasPermissionOn('pillar:write', pillar) && (
             <Button onClick={() => setChanging(true)}>{tag === '!sealed' ? 'Replace' : 'Rotate'}</Button>
           )}

@@ -30,25 +30,34 @@ type ListProps<T> = {
   /** Whether the screen's keyboard shortcuts go to this list. */
   isPrimary?: boolean;
   /** The row height on a phone. */
-  onPhone?: 'oneLine' | 'twoLines';
+  phoneRowHeight?: 'oneLine' | 'twoLines';
   isHeading?: (row: T) => boolean;
   /** Set this if the caller controls the selection. */
   selection?: { index: number; set: (row: T) => void };
   /** Called to load the next page when the end of the list scrolls into view. */
-  more?: () => void;
+  loadMore?: () => void;
 };
 
 /** A virtualized list: only the visible rows are rendered. */
 export function List<T>(props: ListProps<T>) {
-  const { label, rows, onOpen, isPrimary, onPhone = 'twoLines', isHeading, selection, more } = props;
+  const {
+    label,
+    rows,
+    onOpen,
+    isPrimary,
+    phoneRowHeight = 'twoLines',
+    isHeading,
+    selection,
+    loadMore,
+  } = props;
   const id = useId();
   const [localIndex, setLocalIndex] = useState(0);
   const selected = selection?.index ?? Math.min(localIndex, rows.length - 1);
-  const rowPx = ROW_PX[isPhone.value ? onPhone : 'desktop'];
+  const rowPx = ROW_PX[isPhone.value ? phoneRowHeight : 'desktop'];
   const { ref, from, count, onScroll } = useWindow(selected, rowPx);
   const to = from + count;
   useEffect(() => {
-    if (to >= rows.length) more?.();
+    if (to >= rows.length) loadMore?.();
   }, [to >= rows.length, rows]);
   const onKeyDown = (event: KeyboardEvent) => {
     const step = event.key === 'Enter' ? 0 : KEY_STEPS[event.key];
@@ -104,7 +113,7 @@ class Slot<T> extends Component<SlotProps<T>> {
       id: `${listId}-${index}`,
       role: 'option' as const,
       'aria-posinset': index + 1,
-      'aria-setsize': list.more ? -1 : list.rows.length,
+      'aria-setsize': list.loadMore ? -1 : list.rows.length,
       'aria-selected': isSelected,
       onClick: () => list.onOpen(row, false),
     };

@@ -14,14 +14,14 @@ type PickerProps<T> = {
   onPick: (option: T) => void;
   /** Shown when there are no options. */
   empty: string;
-  opensAtOnce?: boolean;
+  isInitiallyOpen?: boolean;
 };
 
 /** A search field with the best matches below it. Typing or an arrow key opens the list, and Enter picks a match. */
 export function Picker<T>(props: PickerProps<T>) {
-  const { label, text, onText, options, describe, onPick, empty, opensAtOnce = false } = props;
+  const { label, text, onText, options, describe, onPick, empty, isInitiallyOpen = false } = props;
   const id = useId();
-  const [isOpen, setOpen] = useState(opensAtOnce);
+  const [isOpen, setOpen] = useState(isInitiallyOpen);
   const [active, setActive] = useState(0);
   /** Whether Enter was pressed before the options loaded. */
   const [isWaiting, setWaiting] = useState(false);

@@ -11,9 +11,9 @@ import { showToast } from './toast.tsx';
 export type RestoreRequest = {
   pid: string;
   /** The version that the user sees as current. */
-  seen: PillarVersionView;
+  current: PillarVersionView;
   /** Undefined if the pillar did not exist. */
-  wanted: PillarVersionView | undefined;
+  desired: PillarVersionView | undefined;
   /** The value that the minion would get without this pillar. */
   inherited?: ValueHolder;
 };
@@ -33,19 +33,19 @@ export function canRestore(current: PillarVersionView, desired: PillarVersionVie
 
 /** Shows a preview of restoring a version, and restores it on confirmation. */
 export function RestoreForm({
-  reversal,
+  request,
   onClose,
 }: {
-  reversal: RestoreRequest;
+  request: RestoreRequest;
   onClose: (isSaved?: boolean) => void;
 }) {
-  const [{ pid, seen, wanted, inherited }] = useState(reversal);
-  const [from, to] = [toPillarState(seen), toPillarState(wanted)];
-  const name = formatName(seen.name);
-  const scope = describeScope(seen.pillarenv).name;
+  const [{ pid, current, desired, inherited }] = useState(request);
+  const [from, to] = [toPillarState(current), toPillarState(desired)];
+  const name = formatName(current.name);
+  const scope = describeScope(current.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async (reason: string) => {
-    const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
+    const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
     const newState = await restorePillar(pillar, from, to, reason);
     showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
       restorePillar(pillar, newState, from),
@@ -56,10 +56,10 @@ export function RestoreForm({
   return (
     <ConfirmForm title={title} action={action} onConfirm={save} onCancel={onClose}>
       <ValueDiff
-        before={from === 'deleted' ? inherited : seen}
-        after={to === 'deleted' ? inherited : wanted}
+        before={from === 'deleted' ? inherited : current}
+        after={to === 'deleted' ? inherited : desired}
       />
-      {restoresOldSecrets(seen, wanted) && (
+      {restoresOldSecrets(current, desired) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.
         </p>

@@ -19,7 +19,7 @@ type SecretProps = {
   /** The ID of an open proposal, to reveal its secret instead of the stored one. */
   proposal?: string;
   /** The scope and name of the secret's pillar. */
-  place: { pillarenv: string; name: string };
+  pillar: { pillarenv: string; name: string };
   children?: ComponentChildren;
 };
 
@@ -27,7 +27,7 @@ type SecretProps = {
  * A masked secret. When revealed, its value is held in a single DOM element and never in component state. Pass the
  * version as `key`.
  */
-export function Secret({ pid, field, proposal, place, children }: SecretProps) {
+export function Secret({ pid, field, proposal, pillar, children }: SecretProps) {
   const valueElement = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();
@@ -61,7 +61,7 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
         <span ref={valueElement} />
         {!isShown && MASK}
       </p>
-      {hasPermissionOn('secret:reveal', place) && (
+      {hasPermissionOn('secret:reveal', pillar) && (
         <>
           {' '}
           <Button

@@ -11,17 +11,18 @@ const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
 /** Shows the loaded data, or else a loading skeleton, an error or a missing permission. */
 export function Await<T>({
   loaded,
-  what,
+  subject,
   children,
 }: {
   loaded: LoadState<T>;
-  what: string;
+  subject: string;
   children: (data: T) => ComponentChildren;
 }) {
-  if (loaded.error !== undefined) return <LoadError error={loaded.error} what={what} retry={loaded.retry} />;
+  if (loaded.error !== undefined)
+    return <LoadError error={loaded.error} subject={subject} retry={loaded.retry} />;
   if (loaded.data !== undefined) return children(loaded.data);
   return (
-    <div class="skeleton" role="status" aria-label={`Loading ${what}`}>
+    <div class="skeleton" role="status" aria-label={`Loading ${subject}`}>
       {SKELETON_WIDTHS.map((width) => (
         <s key={width} style={{ width: `${width}%` }} />
       ))}
@@ -54,26 +55,26 @@ export function EmptyState({
 }
 
 /** Shown instead of a screen that the user's roles do not cover. */
-export function AccessDenied({ what, children }: { what: string; children?: ComponentChildren }) {
+export function AccessDenied({ subject, children }: { subject: string; children?: ComponentChildren }) {
   return (
-    <EmptyState kind="denied" title={`Your role does not cover ${what}`}>
+    <EmptyState kind="denied" title={`Your role does not cover ${subject}`}>
       <p>{describeRoles()}. Ask an admin for a role that covers this.</p>
       {children}
     </EmptyState>
   );
 }
 
-function LoadError({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
+function LoadError({ error, subject, retry }: { error: Error; subject: string; retry: () => void }) {
   if (hasStatus(error, 403)) {
     return (
-      <AccessDenied what={what}>
+      <AccessDenied subject={subject}>
         <p class="faint">Cause: {describeError(error)}.</p>
         <RequestId error={error} />
       </AccessDenied>
     );
   }
   return (
-    <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
+    <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${subject}`}>
       <p>Cause: {describeError(error)}.</p>
       <p class="faint">
         Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_SECONDS} seconds.`}

@@ -34,7 +34,7 @@ export function ValueTree({ leaves, depth = 0, ...context }: TreeProps) {
             step={step}
             leaves={branchLeaves}
             depth={depth + 1}
-            isUnfolded={isExpanded}
+            isExpanded={isExpanded}
             {...context}
           />
         );
@@ -50,9 +50,9 @@ export function ValueTree({ leaves, depth = 0, ...context }: TreeProps) {
   );
 }
 
-function Branch({ step, isUnfolded, ...tree }: TreeProps & { step: PathStep; isUnfolded: boolean }) {
+function Branch({ step, isExpanded, ...tree }: TreeProps & { step: PathStep; isExpanded: boolean }) {
   const fields = tree.leaves.map(({ field }) => field);
-  const [isOpen, setOpen] = useState(isUnfolded || fields.some(({ fault }) => fault !== undefined));
+  const [isOpen, setOpen] = useState(isExpanded || fields.some(({ fault }) => fault !== undefined));
   return (
     <li class="branching">
       <button type="button" class="fold" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>

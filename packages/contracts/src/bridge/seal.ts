@@ -45,7 +45,7 @@ export const BRIDGE_SUITE = new CipherSuite({
 export type SealKeys = { request: KeyObject; reply: KeyObject };
 
 /** The master's keys, plus the prefix (`start`) that begins each of its requests. */
-export type SenderSeal = SealKeys & { start: Buffer };
+export type SenderSeal = SealKeys & { prefix: Buffer };
 
 /** The mergers' key pair, in base64. */
 export type BridgeKeyPair = { privateKey: string; publicKey: string };
@@ -66,7 +66,7 @@ export async function setUpSender(publicKey: string, master: string): Promise<Se
   });
   const keyId = Buffer.from(bridgeKeyId(publicKey), 'hex');
   const prefix = Buffer.concat([Buffer.of(SEALED_MARKER), keyId, Buffer.from(context.enc)]);
-  return { ...(await exportKeys(context)), start: prefix };
+  return { ...(await exportKeys(context)), prefix };
 }
 
 /**
@@ -120,7 +120,7 @@ export function readSealedHeader(request: Buffer): { keyId: string; context: str
 
 export function sealRequest(seal: SenderSeal, text: string): Buffer {
   const nonce = nextNonce();
-  const header = Buffer.concat([seal.start, nonce]);
+  const header = Buffer.concat([seal.prefix, nonce]);
   return Buffer.concat([header, ...encrypt(seal.request, nonce, header, text)]);
 }
 

@@ -2,10 +2,10 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import type { PartName } from './parts.ts';
 
-/** How `health` describes a flow. In `what` and `advice`, `@` stands for the flow's subject, such as a master. */
+/** How `health` describes a flow. In `label` and `advice`, `@` stands for the flow's subject, such as a master. */
 export type FlowDefinition = {
   /** The subject of a sentence that continues with "keep failing". */
-  what: string;
+  label: string;
   /** The component to blame. Without it, a flow that names no subject blames its service. */
   part?: PartName;
   /** The things that can be dropped, in the singular. */
@@ -31,28 +31,28 @@ export const REPLACE_MASTER_TOKEN_ADVICE =
 export const FLOWS = {
   merges: {
     part: 'pillar-merger',
-    what: 'Merges for the master @',
+    label: 'Merges for the master @',
     item: 'request',
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
     remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN_ADVICE]],
     urgent: ['failing'],
   },
   outcomes: {
-    what: "Reports of minions' requests",
+    label: "Reports of minions' requests",
     item: 'report',
     advice:
       "The states of minions are out of date. Check that pillar-api runs, and that NATS has loaded this release's colonnade.conf.",
   },
   salt_box: {
-    what: "Requests on Salt.Box's channel",
+    label: "Requests on Salt.Box's channel",
     item: 'request',
     advice:
       'Unless another merger or Salt.Box answered, the masters got no reply. Check the log of pillar-merger.',
   },
-  http: { what: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
+  http: { label: 'HTTP requests', item: 'request', advice: SEE_LOG, urgent: ['failing'] },
   store: {
     part: 'store',
-    what: 'Writes to the store',
+    label: 'Writes to the store',
     item: 'write',
     advice: 'Nothing can be changed until they work again.',
     remedies: [
@@ -64,15 +64,15 @@ export const FLOWS = {
     ],
     urgent: ['failing'],
   },
-  job: { what: 'Background jobs', item: 'round', advice: SEE_LOG },
+  job: { label: 'Background jobs', item: 'round', advice: SEE_LOG },
   file: {
-    what: 'Attempts to reload @',
+    label: 'Attempts to reload @',
     item: 'file',
     advice: 'Fix the file before the service restarts, because it will not work with this one.',
   },
   hook: {
     part: 'hook-runner',
-    what: 'Events held up by the hook @',
+    label: 'Events held up by the hook @',
     item: 'event',
     advice:
       'The hook is still running, long after its warning timeout. Check the log of hook-runner. The hook is ended at its HOOK_KILL_TIMEOUT, or when you end its process. If it needs this long, raise its HOOK_WARN_TIMEOUT.',
@@ -80,38 +80,38 @@ export const FLOWS = {
     waitMs: 60_000,
   },
   reader: {
-    what: 'Messages for @',
+    label: 'Messages for @',
     item: 'message',
     advice: 'Check the log of audit-sink for AUDIT, or else of hook-runner.',
     urgent: ['failing'],
   },
   audit: {
-    what: 'Audit records on their way to NATS',
+    label: 'Audit records on their way to NATS',
     item: 'audit record',
     advice: 'Check that NATS is running and that the stream AUDIT has room.',
     urgent: ['failing', 'waiting', 'dropping'],
   },
   audit_queue: {
-    what: 'Queued audit records',
+    label: 'Queued audit records',
     item: 'audit record',
     advice: 'Check that NATS is running and that the stream AUDIT has room.',
     urgent: ['waiting', 'dropping'],
   },
   audit_backend: {
-    what: 'Writes to the audit @',
+    label: 'Writes to the audit @',
     item: 'audit record',
     advice: 'Check the log of audit-sink.',
     urgent: ['failing', 'dropping'],
   },
   publish: {
     part: 'exchange',
-    what: 'Plain NATS publishes from @',
+    label: 'Plain NATS publishes from @',
     item: 'event',
     advice: 'The service was not told. Have it publish through JetStream, which reports each refusal.',
   },
   inbox: {
     part: 'exchange',
-    what: 'Events for the subscriber @',
+    label: 'Events for the subscriber @',
     item: 'event',
     advice: 'Run "colonnade subscription get @". If the subscriber is gone, delete its subscription.',
     urgent: ['failing'],
@@ -119,7 +119,7 @@ export const FLOWS = {
     waitMs: 72 * HOUR_MS,
   },
   generations: {
-    what: 'Policy generations',
+    label: 'Policy generations',
     item: 'change',
     advice: 'Policies are out of date. Run "colonnade generation list", and check the log of hook-runner.',
     urgent: ['failing'],
@@ -127,14 +127,14 @@ export const FLOWS = {
     waitMs: HOUR_MS,
   },
   refreshes: {
-    what: 'Pillar refreshes',
+    label: 'Pillar refreshes',
     item: 'refresh request',
     advice:
       'Some minions may still have their old pillars. Check pillar-merger and Redis, then refresh them.',
   },
   rotations: {
     part: 'tls-rotator',
-    what: 'Passes over the IngressTLS @',
+    label: 'Passes over the IngressTLS @',
     item: 'pass',
     advice: 'Run "colonnade tls status".',
   },

@@ -35,22 +35,22 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
   await recordMissingHosts(site);
-  await using source = site.description.kubernetes ? await openClusterSource(site) : createHostsSource(site);
+  await using source = site.config.kubernetes ? await openClusterSource(site) : createHostsSource(site);
   const metadata = {
     created_at: await saveSnapshot(site, source, dir),
     streams: await listSavedStreams(dir),
   };
   saveRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...metadata });
-  await source.remember(manifest.created_at);
+  await source.recordForDoctor(manifest.created_at);
   // The backup is complete even if NATS does not answer now.
   await source
-    .noteBackup(manifest.created_at)
+    .recordForHealth(manifest.created_at)
     .catch((error) =>
-      site.say(`could not record this backup for "colonnade health": ${getErrorMessage(error)}`),
+      site.print(`could not record this backup for "colonnade health": ${getErrorMessage(error)}`),
     );
-  site.say('resuming audit-sink, hook-runner and pillar-api');
-  await source.untilReady(PAUSED_SERVICES);
+  site.print('resuming audit-sink, hook-runner and pillar-api');
+  await source.waitUntilReady(PAUSED_SERVICES);
   return manifest;
 }
 
@@ -64,16 +64,16 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  for (const gap of describeMissingFolders(site, folders)) site.say(gap);
-  site.say('pausing audit-sink, hook-runner and pillar-api');
+  for (const gap of describeMissingFolders(site, folders)) site.print(gap);
+  site.print('pausing audit-sink, hook-runner and pillar-api');
   await using _readers = await source.pause(STATE_FOLDER_SERVICES);
   await using api = await source.pause(['pillar-api']);
   const timestamp = new Date().toISOString();
-  site.say('copying the estate and the streams');
+  site.print('copying the estate and the streams');
   await source.saveServers(dir);
   await api.disposeAsync();
   for (const folder of folders) {
-    site.say(`${folder.host}: copying the folder of ${folder.part}`);
+    site.print(`${folder.host}: copying the folder of ${folder.part}`);
     await source.saveFolder(folder, path.join(dir, folder.file));
   }
   return timestamp;
@@ -112,12 +112,12 @@ function createHostsSource(site: Installation): BackupSource {
       await requireAllPaused(site);
     },
     saveFolder: ({ host, pack }, file) => downloadFromHost(site, host, pack, file),
-    remember: async (timestamp) => site.secrets.put(LAST_BACKUP_FILE, timestamp),
-    noteBackup: (timestamp) => recordBackupTime(site, timestamp),
-    async untilReady(parts) {
+    recordForDoctor: async (timestamp) => site.secrets.put(LAST_BACKUP_FILE, timestamp),
+    recordForHealth: (timestamp) => recordBackupTime(site, timestamp),
+    async waitUntilReady(parts) {
       for (const instance of filterReachable(site, listInstances(site, parts)))
         await waitUntilReady(
-          { ...site, say: () => site.say(`${instance.host}: ${instance.part} is still starting`) },
+          { ...site, print: () => site.print(`${instance.host}: ${instance.part} is still starting`) },
           instance,
         );
     },

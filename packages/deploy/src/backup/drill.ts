@@ -38,7 +38,7 @@ export async function testRestoreOrClearRecord(
     // Report the damage even if the cluster is unreachable.
     if (isDamaged && site.secrets.find(LAST_PROVEN_BACKUP_FILE) === manifest.created_at)
       await writeLastProven(site, '').catch((error) =>
-        site.say(`could not record the result for doctor: ${getErrorMessage(error)}`),
+        site.print(`could not record the result for doctor: ${getErrorMessage(error)}`),
       );
     throw error;
   }
@@ -55,8 +55,8 @@ export async function recordProvenBackup(site: Installation, { created_at }: Bac
 
 async function writeLastProven(site: Installation, timestamp: string): Promise<void> {
   site.secrets.put(LAST_PROVEN_BACKUP_FILE, timestamp);
-  if (!site.description.kubernetes) return;
-  site.say('recording the result for the doctor CronJob');
+  if (!site.config.kubernetes) return;
+  site.print('recording the result for the doctor CronJob');
   await requireOwnCluster(site);
   await recordTimestamp(site, LAST_PROVEN_BACKUP_FILE, timestamp);
 }

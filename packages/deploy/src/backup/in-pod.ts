@@ -19,7 +19,7 @@ const openSite = () =>
   openInstallation(POD_CONFIG_FILE, {
     version: '',
     signal: new AbortController().signal,
-    say: () => {},
+    print: () => {},
     createSecrets: false,
   });
 
@@ -32,7 +32,10 @@ async function runWatchdog(...scales: string[]): Promise<void> {
   const readHeartbeat = (): number => statSync(HEARTBEAT_FILE).mtimeMs;
   let lastHeartbeat = readHeartbeat();
   while (
-    await poll({ limitMs: HEARTBEAT_TIMEOUT_S * 1000, pause: 1000 }, () => readHeartbeat() !== lastHeartbeat)
+    await poll(
+      { timeoutMs: HEARTBEAT_TIMEOUT_S * 1000, pause: 1000 },
+      () => readHeartbeat() !== lastHeartbeat,
+    )
   )
     lastHeartbeat = readHeartbeat();
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;

@@ -73,10 +73,10 @@ export async function openClusterSource(site: Installation): Promise<BackupSourc
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    remember: (timestamp) => recordTimestamp(site, LAST_BACKUP_FILE, timestamp),
-    noteBackup: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
-    untilReady: (parts) => waitUntilReady(site, parts),
-    [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
+    recordForDoctor: (timestamp) => recordTimestamp(site, LAST_BACKUP_FILE, timestamp),
+    recordForHealth: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
+    waitUntilReady: (parts) => waitUntilReady(site, parts),
+    [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.detach() : await pod[Symbol.asyncDispose]()),
   };
 }
 
@@ -88,7 +88,7 @@ async function findLeader(
 ): Promise<string | undefined> {
   if (runnerCount < 2) return undefined;
   for (let index = 0; index < runnerCount; index += 1) {
-    const host = `hook-runner-${index}.hook-runner.${site.description.kubernetes}.svc`;
+    const host = `hook-runner-${index}.hook-runner.${site.config.kubernetes}.svc`;
     const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
     if (LEADER_METRIC_PATTERN.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))))
       return host;
@@ -110,7 +110,7 @@ export async function restoreInCluster(
   if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
     throw new ColonnadeError(
       'misconfigured',
-      `the namespace ${site.description.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
+      `the namespace ${site.config.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
   seedBridgeKey(site.secrets);
@@ -123,9 +123,9 @@ export async function restoreInCluster(
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   // Hold back the provisioning pod, which would create empty streams.
   const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
-  site.say('starting the servers');
+  site.print('starting the servers');
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? items : [])));
-  site.say(`restoring the backup of ${manifest.created_at}`);
+  site.print(`restoring the backup of ${manifest.created_at}`);
   await loadServers(site, dir, manifest, verify);
   for (const folder of listFoldersToRestore(site, manifest)) {
     await apply([buildVolumeClaim(site, folder)]);
@@ -135,12 +135,12 @@ export async function restoreInCluster(
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
   await recordTimestamp(site, LAST_BACKUP_FILE, manifest.created_at);
-  site.say('starting the services');
+  site.print('starting the services');
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? [] : items)));
   await waitUntilReady(site, SERVICES);
   deletePlainKeys(site);
-  if (site.description.tls_rotator)
-    site.say('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
+  if (site.config.tls_rotator)
+    site.print('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
 }
 
 async function loadServers(
@@ -172,7 +172,7 @@ export async function requireOwnCluster(site: Installation): Promise<string> {
   if ((read('root-key.id') || computeDigest(read('kms-root-key'))) === getRootKeyId(site)) return name;
   throw new ColonnadeError(
     'misconfigured',
-    `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
+    `the namespace ${site.config.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
   );
 }
 
@@ -182,12 +182,12 @@ async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Pr
     const unused =
       names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
     if (unused.length > 0)
-      site.say(
-        `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.description.kubernetes} delete secret ${unused.join(' ')}`,
+      site.print(
+        `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.config.kubernetes} delete secret ${unused.join(' ')}`,
       );
   } catch (error) {
     // A backup does not need the right to list Secrets.
-    site.say(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
+    site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
   }
 }
 

@@ -22,8 +22,8 @@ export async function restoreOperatorFiles(site: Installation, dir: string): Pro
   // tar treats a relative path that contains a colon as a remote host.
   const archive = path.resolve(dir, HOOKS_ARCHIVE);
   if (existsSync(archive)) await restoreHooks(site, archive);
-  if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET_FILE))
-    site.say(
+  if (site.config.sign_in?.people && !site.secrets.has(CLIENT_SECRET_FILE))
+    site.print(
       `warning: ${site.secrets.path(CLIENT_SECRET_FILE)} is missing. Unless Colonnade is registered with the issuer as a public client, people cannot sign in until you add the file and apply`,
     );
 }
@@ -41,13 +41,13 @@ async function restoreHooks(site: Installation, archive: string): Promise<void> 
   if (missingHooks.length === 0) return;
   const names = missingHooks.map(({ name }) => name).join(', ');
   if (existsSync(path.join(site.dir, HOOKS_DIR_NAME))) {
-    site.say(
+    site.print(
       `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${names}`,
     );
     return;
   }
   writeOperatorSuppliedFiles(site, missingHooks);
-  site.say(`took from the backup: ${names}`);
+  site.print(`took from the backup: ${names}`);
 }
 
 async function readDeployedHooks(site: Installation, archive: string): Promise<OperatorFile[]> {

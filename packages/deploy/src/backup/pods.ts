@@ -15,13 +15,13 @@ export type BackupPod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
   start(script: string): RunningProgram;
   /** Stops the heartbeats, so that the pod finishes its work and exits by itself. Disposing deletes the pod instead. */
-  leave(): void;
+  detach(): void;
 };
 
-const startKubectl = ({ description, signal }: Installation, args: readonly string[], label = 'kubectl') =>
+const startKubectl = ({ config, signal }: Installation, args: readonly string[], label = 'kubectl') =>
   startProgram(
     'kubectl',
-    ['--namespace', String(description.kubernetes), ...args],
+    ['--namespace', String(config.kubernetes), ...args],
     { signal },
     (reason) => `${label}: ${reason}`,
   );
@@ -66,7 +66,9 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   let isDetached = false;
   const warn = (error: unknown) => {
     if (!isDetached)
-      site.say(`${getErrorMessage(error)}. The pod gives up after ${HEARTBEAT_TIMEOUT_S} s without contact`);
+      site.print(
+        `${getErrorMessage(error)}. The pod gives up after ${HEARTBEAT_TIMEOUT_S} s without contact`,
+      );
   };
   const heartbeatTimer = setInterval(() => sendHeartbeat().catch(warn), HEARTBEAT_INTERVAL_MS);
   const detach = () => {
@@ -83,5 +85,5 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
       throw error;
     },
   );
-  return { start, leave: detach, [Symbol.asyncDispose]: remove };
+  return { start, detach, [Symbol.asyncDispose]: remove };
 }

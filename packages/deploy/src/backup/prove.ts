@@ -58,7 +58,7 @@ export async function runTestRestore(
   await using server = await startLocalNats(workspace.dir);
   const check = <T>(label: string, runCheck: () => Promise<T>) => {
     site.signal.throwIfAborted();
-    site.say(`checking ${label}`);
+    site.print(`checking ${label}`);
     return runCheck().catch((error) => {
       site.signal.throwIfAborted();
       const reason = getErrorMessage(error);

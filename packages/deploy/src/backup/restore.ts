@@ -54,11 +54,10 @@ export async function restoreBackup(
   const unprotectedHint = unprotects
     ? '. If only the lost protector needed them, remove its "settings" instead'
     : '';
-  const hint =
-    originalSite.description.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
+  const hint = originalSite.config.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
   requireReferencedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
   await requireRootKey(originalSite, dir, manifest);
-  if (manifest.streams.some(isInbox) && !originalSite.description.exchange)
+  if (manifest.streams.some(isInbox) && !originalSite.config.exchange)
     throw new ColonnadeError(
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
@@ -66,16 +65,16 @@ export async function restoreBackup(
   if (!options.verify) await verifyFiles(dir, manifest);
   const proof = options.verify && (await testRestoreOrClearRecord(originalSite, dir, manifest));
   const site = unprotects ? await writePlainKeys(originalSite, options.confirm) : originalSite;
-  await (site.description.kubernetes
+  await (site.config.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
   if (unprotects) deleteProtectorFiles(site);
-  for (const gap of describeMissingFolders(site, listFoldersToRestore(site, manifest))) site.say(gap);
+  for (const gap of describeMissingFolders(site, listFoldersToRestore(site, manifest))) site.print(gap);
   if (proof) await recordProvenBackup(site, manifest);
-  for (const notice of deleteRetiredAdminToken(site)) site.say(notice);
+  for (const notice of deleteRetiredAdminToken(site)) site.print(notice);
   if (isBootstrapTokenRetired(site))
-    site.say('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
-  for (const step of listMastersToRenew(site, await readBackupMasters(dir))) site.say(step);
+    site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
+  for (const step of listMastersToRenew(site, await readBackupMasters(dir))) site.print(step);
   warnAboutOldCa(site);
   return { restored: manifest.created_at, ...proof };
 }
@@ -101,7 +100,7 @@ async function restoreOnHosts(
   );
   if (replace) {
     for (const host of listDroppedHosts(site, installed))
-      site.say(
+      site.print(
         `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
       );
     await Promise.all(site.hosts.map((host) => moveAside(site, host)));
@@ -109,7 +108,7 @@ async function restoreOnHosts(
   await prepareHosts(site, release);
   const rollout = { release, installed: [], replacesCredentials: false };
   await startServers(site, rollout);
-  site.say(`restoring the backup of ${manifest.created_at}`);
+  site.print(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify);
   for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
@@ -118,7 +117,7 @@ async function restoreOnHosts(
   if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
     site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
   await startServices(site, rollout);
-  for (const notice of await cleanUpRootKeys(site)) site.say(notice);
+  for (const notice of await cleanUpRootKeys(site)) site.print(notice);
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {
@@ -133,7 +132,7 @@ async function requireEmpty(site: Installation, host: string): Promise<void> {
 async function moveAside(site: Installation, host: string): Promise<void> {
   const asideDir = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
   const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${asideDir}`);
-  site.say(`${host}: stopping everything, and moving its data to ${asideDir}`);
+  site.print(`${host}: stopping everything, and moving its data to ${asideDir}`);
   await runOnHost(
     site,
     host,

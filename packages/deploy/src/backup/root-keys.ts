@@ -37,7 +37,7 @@ export async function requireRootKey(
 }
 
 async function decryptBackupKeys(
-  { recoveryKey, openedKeys }: Installation,
+  { recoveryKey, decryptedKeys }: Installation,
   dir: string,
   manifest: BackupManifest,
 ): Promise<void> {
@@ -48,7 +48,7 @@ async function decryptBackupKeys(
     // Otherwise a damaged file would look like a wrong recovery key.
     await verifyFiles(dir, { ...manifest, files: { [`${name}.age`]: hash } });
     const file = path.join(dir, `${name}.age`);
-    openedKeys.set(
+    decryptedKeys.set(
       name,
       decryptWithRecovery(recoveryKey, readFileSync(file, 'utf8'), `cannot decrypt ${file}`),
     );

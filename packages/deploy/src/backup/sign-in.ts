@@ -30,7 +30,7 @@ export async function verifySignIn(
   secrets.put('nats.nk', nats.seed);
   const { key, oldKey } = loadRootKeys(site);
   const root_public_key = derivePublicKey(Buffer.from(key, 'base64'));
-  secrets.put('sign-in', JSON.stringify({ url: site.url, ...site.description.sign_in, root_public_key }));
+  secrets.put('sign-in', JSON.stringify({ url: site.url, ...site.config.sign_in, root_public_key }));
   const bootstrapToken = isBootstrapTokenRetired(site) ? undefined : secrets.adminToken();
   const commonEnv = {
     NATS_URL: nats.url,

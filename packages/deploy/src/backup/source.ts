@@ -13,8 +13,8 @@ export type BackupSource = AsyncDisposable & {
   saveServers(dir: string): Promise<void>;
   saveFolder(folder: StateFolder, file: string): Promise<void>;
   /** Records the time of the last backup for `doctor`. */
-  remember(timestamp: string): Promise<unknown>;
+  recordForDoctor(timestamp: string): Promise<unknown>;
   /** Records the time of the last backup for `colonnade health`. */
-  noteBackup(timestamp: string): Promise<unknown>;
-  untilReady(parts: readonly Part[]): Promise<void>;
+  recordForHealth(timestamp: string): Promise<unknown>;
+  waitUntilReady(parts: readonly Part[]): Promise<void>;
 };

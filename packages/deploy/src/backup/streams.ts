@@ -58,7 +58,7 @@ async function send(
   body: string | Uint8Array,
   timeout: number,
 ): Promise<Msg> {
-  const retryOptions = { limitMs: PROPAGATION_TIMEOUT_MS, pause: 50, isTransient: isNoResponders };
+  const retryOptions = { timeoutMs: PROPAGATION_TIMEOUT_MS, pause: 50, isTransient: isNoResponders };
   return await retry(retryOptions, () => nats.request(subject, body, { timeout }));
 }
 

@@ -5,11 +5,11 @@ import type { BackupManifest } from './manifest.ts';
 
 /** Whether the operator has a recovery key for a protected root key, but has removed `root_key` from colonnade.yaml. */
 export function isUnprotecting(
-  { recoveryKey, description, secrets }: Installation,
+  { recoveryKey, config, secrets }: Installation,
   manifest: BackupManifest,
 ): boolean {
   const wasProtected = 'root-key.age' in manifest.files || secrets.has('root-key.age');
-  return wasProtected && recoveryKey !== undefined && description.root_key === undefined;
+  return wasProtected && recoveryKey !== undefined && config.root_key === undefined;
 }
 
 /**
@@ -37,7 +37,7 @@ export function deleteProtectorFiles(site: Installation): void {
   for (const name of ROOT_KEY_NAMES)
     for (const extension of [...PROTECTED_KEY_EXTENSIONS, 'recipients', 'proved'])
       site.secrets.remove(`${name}.${extension}`);
-  site.say(
+  site.print(
     `The root key is now a plain file, ${site.secrets.path('root-key')}, and new backups need that file instead of the recovery key. To protect it again, see docs/security/root-key.md.`,
   );
 }

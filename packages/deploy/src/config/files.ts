@@ -34,7 +34,7 @@ const POD_SCRIPTS: Partial<Record<Part, (site: Installation, host: string) => Fi
  */
 export function buildInstanceFiles(site: Installation, { part, host }: Instance): FileMap {
   if (isService(part)) return buildServiceFiles(site, part, host);
-  const runtimeFiles = site.description.kubernetes
+  const runtimeFiles = site.config.kubernetes
     ? POD_SCRIPTS[part]?.(site, host)
     : buildHostsFile(site, part, host);
   return { ...SERVER_FILE_BUILDERS[part](site, host), ...runtimeFiles };

@@ -27,9 +27,9 @@ export type GatewayEndpoint = NonNullable<NonNullable<DeployConfig['outside']>['
   port: number;
 };
 
-export function listGatewayEndpoints({ description, ports }: Installation): GatewayEndpoint[] {
+export function listGatewayEndpoints({ config, ports }: Installation): GatewayEndpoint[] {
   return (['bridge', 'exchange'] as const).flatMap((name) => {
-    const [endpointConfig, part] = [description.outside?.[name], SERVER_BY_ENDPOINT[name]];
+    const [endpointConfig, part] = [config.outside?.[name], SERVER_BY_ENDPOINT[name]];
     return endpointConfig
       ? [{ ...endpointConfig, name, part, port: endpointConfig.port ?? ports[part] }]
       : [];
@@ -41,7 +41,7 @@ export const listBackendPods = (site: Installation, { part }: GatewayEndpoint): 
   listHosts(site, part).map((_, index) => `${part}-${index}`);
 
 export function buildGatewayFiles(site: Installation): FileMap {
-  const hasBridge = site.description.outside?.bridge !== undefined;
+  const hasBridge = site.config.outside?.bridge !== undefined;
   const password = hasBridge && site.secrets.get('redis-gateway');
   const sections = listGatewayEndpoints(site).map(
     (endpoint) =>
@@ -117,5 +117,5 @@ ${renderServerLines(site, endpoint)}`;
 
 const renderServerLines = (site: Installation, endpoint: GatewayEndpoint): string =>
   listBackendPods(site, endpoint)
-    .map((pod) => `  server ${pod} ${pod}.${site.description.kubernetes}.svc:${site.ports[endpoint.part]}\n`)
+    .map((pod) => `  server ${pod} ${pod}.${site.config.kubernetes}.svc:${site.ports[endpoint.part]}\n`)
     .join('');

@@ -46,15 +46,15 @@ export const buildNatsUrl = (site: Installation, part: NatsPart = 'nats'): strin
     .join(',');
 
 /** The disk space that the streams may use on each server. */
-export function computeNatsCapacityMib({ description }: Installation): number {
+export function computeNatsCapacityMib({ config }: Installation): number {
   const {
     audit_mib,
     events_mib = DEFAULT_EVENTS_MIB,
     hook_history_mib,
     shared_files_mib = 0,
-  } = description.streams;
+  } = config.streams;
   // The default size of EVENTS_EXTERNAL fits in the spare space, so existing volumes need not grow for it.
-  const serviceEventsMib = Math.max(events_mib, description.streams.service_events_mib ?? 0);
+  const serviceEventsMib = Math.max(events_mib, config.streams.service_events_mib ?? 0);
   return 2 * audit_mib + events_mib + serviceEventsMib + hook_history_mib + shared_files_mib + SPARE_MIB;
 }
 
@@ -68,7 +68,7 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
     port: site.ports.nats,
     storeDir: getStateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
-    moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_PERMISSIONS }],
+    extraUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_PERMISSIONS }],
     ...(site.hosts.length > 1 && {
       systemUser: {
         name: PEERS_USER,
@@ -93,21 +93,21 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
 
 /** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
 function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): FileMap {
-  const { secrets, description } = site;
+  const { secrets, config } = site;
   const dir = getConfigDir(part);
   // At an IP address, nats.js expects "localhost" in the certificate. Our releases up to 0.4.0 need that name during an
   // upgrade or a rollback, and so do other people's clients of the exchange.
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),
-    ...(description.kubernetes ? listKubernetesNames(site, part) : []),
+    ...(config.kubernetes ? listKubernetesNames(site, part) : []),
     ...(part === 'exchange' ? [getPublicHostname(site)] : []),
   ];
   const files = {
     ...ensureCertificate(secrets, `${part}-${host}`, names),
     start: `${renderPathExport(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
     'nats.conf': `${serverConfig}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
-http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
+http: "${config.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
 ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
   };
   if (!site.isCluster) return files;
@@ -123,9 +123,9 @@ ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
   };
 }
 
-function listKubernetesNames({ description, secrets }: Installation, part: NatsPart): string[] {
-  const service = `${part}.${description.kubernetes}.svc`;
-  const outside = part === 'exchange' ? description.outside?.exchange : undefined;
+function listKubernetesNames({ config, secrets }: Installation, part: NatsPart): string[] {
+  const service = `${part}.${config.kubernetes}.svc`;
+  const outside = part === 'exchange' ? config.outside?.exchange : undefined;
   // Certificates that the operator provides don't need the optional names. `kubectl port-forward` uses localhost.
   const isProvided = secrets.has('ca.crt') && !secrets.has('ca.key');
   const optional = [`${service}.cluster.local`, 'localhost', '127.0.0.1'];
@@ -141,7 +141,7 @@ function renderClusterConfig(site: Installation, part: NatsPart, host: string): 
   const clientPings = part === 'nats' ? SERVER_PING_CONFIG : EXCHANGE_PING_CONFIG;
   const routePings = SERVER_PING_CONFIG.replaceAll(/^(?=.)/gmu, '  ');
   // By default, a server takes up to two minutes to drop its clients, which is longer than a pod may take to stop.
-  const lameDuck = site.description.kubernetes ? 'lame_duck_grace_period: 3s\nlame_duck_duration: 30s\n' : '';
+  const lameDuck = site.config.kubernetes ? 'lame_duck_grace_period: 3s\nlame_duck_duration: 30s\n' : '';
   return `${lameDuck}${clientPings}cluster {
   name: "${part === 'nats' ? 'colonnade' : part}"
   port: ${port}

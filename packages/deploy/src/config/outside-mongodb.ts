@@ -13,15 +13,15 @@ export const EXTERNAL_MONGODB_CA_FILE = 'mongodb-ca.crt';
 export const getExternalUsername = (account: string): string => `colonnade-${account}`;
 
 /** Whether a file in `secrets` holds a password that only the operator can change. */
-export const isExternalMongodbPassword = ({ description }: Installation, name: string): boolean =>
-  description.mongodb !== undefined && MONGODB_ACCOUNTS.some((account) => name === `mongodb-${account}`);
+export const isExternalMongodbPassword = ({ config }: Installation, name: string): boolean =>
+  config.mongodb !== undefined && MONGODB_ACCOUNTS.some((account) => name === `mongodb-${account}`);
 
 export function getExternalMongodbLocation(
-  { description, secrets }: Installation,
+  { config, secrets }: Installation,
   account: MongodbAccount,
 ): MongoLocation {
   return {
-    ...parseMongoUrl(String(description.mongodb)),
+    ...parseMongoUrl(String(config.mongodb)),
     user: getExternalUsername(account),
     password: secrets.get(`mongodb-${account}`),
     ...(secrets.has(EXTERNAL_MONGODB_CA_FILE) && { tls: { caFile: secrets.path(EXTERNAL_MONGODB_CA_FILE) } }),

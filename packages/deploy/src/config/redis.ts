@@ -40,7 +40,7 @@ function buildTlsFiles({ secrets }: Installation, instance: Instance): FileMap {
 }
 
 /** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */
-export function buildRedisAclLines({ secrets, description }: Installation): string[] {
+export function buildRedisAclLines({ secrets, config }: Installation): string[] {
   const renderUser = (name: string) =>
     `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
   return [
@@ -49,7 +49,7 @@ export function buildRedisAclLines({ secrets, description }: Installation): stri
     `${renderUser('replica')} +psync +replconf +ping`,
     `${renderUser('sentinel')} &__sentinel__:hello ${FAILOVER_ACL}`,
     `user pillar-merger ${buildMergerAclRules(secrets.get('redis-merger')).join(' ')}`,
-    ...(description.outside?.bridge ? [`${renderUser('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
+    ...(config.outside?.bridge ? [`${renderUser('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
     ...listMasterIds(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
   ];
 }
@@ -58,7 +58,7 @@ export function buildRedisAclLines({ secrets, description }: Installation): stri
  * Builds the files for one Redis server. Replies contain decrypted secrets, so they must never reach a disk or a log.
  */
 export function buildRedisFiles(site: Installation, host: string): FileMap {
-  const server = site.description.image ? getImage(site, 'redis') : site.facts.get(host)?.redisVersion;
+  const server = site.config.image ? getImage(site, 'redis') : site.facts.get(host)?.redisVersion;
   const extraSettings = getExtraRedisSettings(server ?? '');
   return {
     ...buildTlsFiles(site, { part: 'redis', host }),

@@ -33,23 +33,22 @@ export const getTpmFileName = (site: Installation, name: RootKeyName): string =>
 
 /** The files in `TPM_DIR` that crypto-kms needs. */
 export const listTpmFiles = (site: Installation): string[] =>
-  site.description.root_key?.tpm ? listRootKeysInUse(site).map((name) => getTpmFileName(site, name)) : [];
+  site.config.root_key?.tpm ? listRootKeysInUse(site).map((name) => getTpmFileName(site, name)) : [];
 
 /**
  * Each setting is either a command or the contents of a plain file. Without `root_key`, a missing root key is created.
  */
 export function buildRootKeySettings(site: Installation): Record<string, string | { text: string }> {
-  const { secrets, description } = site;
+  const { secrets, config } = site;
   const settings = listRootKeysInUse(site).map((name) => {
-    if (description.root_key !== undefined)
-      return [getKeyCommandSetting(name), buildDecryptCommand(site, name)];
+    if (config.root_key !== undefined) return [getKeyCommandSetting(name), buildDecryptCommand(site, name)];
     return [`${PREFIXES[name]}_FILE`, { text: name === 'root-key' ? secrets.rootKey() : secrets.get(name) }];
   });
   return Object.fromEntries(settings);
 }
 
 function buildDecryptCommand(site: Installation, name: RootKeyName): string {
-  const unwrap = site.description.root_key?.unwrap;
+  const unwrap = site.config.root_key?.unwrap;
   if (unwrap === undefined)
     return `${REPORT_TPM_FAILURE_SCRIPT}; cat "$CREDENTIALS_DIRECTORY/${getTpmFileName(site, name)}"`;
   // Every runtime starts a service in the folder of its release.
@@ -60,7 +59,7 @@ function buildDecryptCommand(site: Installation, name: RootKeyName): string {
  * The protected key files that crypto-kms holds, keyed by their names in `secrets`. A wrapped key is base64-encoded.
  */
 export function getProtectedKeyFiles(site: Installation): FileMap {
-  const { root_key, kubernetes } = site.description;
+  const { root_key, kubernetes } = site.config;
   if (root_key === undefined) return {};
   const files = listRootKeysInUse(site)
     .flatMap((name) => listRequiredKeyExtensions(site, name).map((extension) => `${name}.${extension}`))

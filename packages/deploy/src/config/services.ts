@@ -45,10 +45,10 @@ export function buildServiceFiles(
   host: string,
   overrideScript?: string,
 ): FileMap {
-  const isPod = site.description.kubernetes !== undefined;
+  const isPod = site.config.kubernetes !== undefined;
   const isFirst = isPod || listHosts(site, service)[0] === host;
   const dir = getConfigDir(service);
-  const operatorSettings = { ...site.description.settings.all, ...site.description.settings[service] };
+  const operatorSettings = { ...site.config.settings.all, ...site.config.settings[service] };
   const fixedSettings: Settings = {
     NATS_URL: buildNatsUrl(site),
     NATS_NKEY_SEED_FILE: { text: site.secrets.nkey(service).seed },
@@ -134,8 +134,8 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         ...buildStoreSettings(site, service),
         ...buildBridgeKeySettings(secrets, service),
         ...(hasEventsWorkload(site) && { API_ROLE: 'api' }),
-        ...(site.description.exchange && buildExchangeSettings(site)),
-        ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
+        ...(site.config.exchange && buildExchangeSettings(site)),
+        ...(site.config.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         ...buildBootstrapSettings(site),
       };
     case 'pillar-merger':
@@ -166,9 +166,9 @@ function buildExchangeSettings(site: Installation): Settings {
 
 function buildStoreSettings(site: Installation, service: Service): Settings {
   if (usesSqlite(site)) return { STORE_URL: `sqlite://${getStateDir(site, service)}/estate.db` };
-  if (site.description.mongodb !== undefined) {
+  if (site.config.mongodb !== undefined) {
     return {
-      STORE_URL: site.description.mongodb,
+      STORE_URL: site.config.mongodb,
       STORE_USER: getExternalUsername(service),
       STORE_PASSWORD_FILE: { text: site.secrets.get(`mongodb-${service}`) },
       ...(site.secrets.has(EXTERNAL_MONGODB_CA_FILE) && {

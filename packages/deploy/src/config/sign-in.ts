@@ -19,8 +19,8 @@ export const ensureDoctorKey = (secrets: SecretsFolder): Buffer => Buffer.from(s
 
 /** The files for `sign_in`, keyed by setting. Both services verify a sign-in, but only pillar-api redeems its code. */
 export function buildSignInSettings(site: Installation, service: Service): Record<string, { text: string }> {
-  const { description, secrets, url } = site;
-  const { sign_in: block } = description;
+  const { config, secrets, url } = site;
+  const { sign_in: block } = config;
   if (block === undefined || (service !== 'pillar-api' && service !== 'crypto-kms')) return {};
   const keys = isBootstrapTokenRetired(site) && {
     root_public_key: secrets.get('root-key.pub'),

@@ -63,7 +63,7 @@ export async function checkFilePermissions(site: Installation, host: string): Pr
 
 /** systemd units forbid swap, but Docker can do that only for a container with a memory limit. */
 export async function checkSwap(site: Installation, host: string): Promise<DoctorFinding[]> {
-  if (!site.description.image) return [];
+  if (!site.config.image) return [];
   const check = `swap on ${host}`;
   try {
     return [

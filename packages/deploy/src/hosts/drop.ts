@@ -31,7 +31,7 @@ export async function dropHost(
       .filter((name) => !(isBootstrapTokenRetired(site) && name === 'admin-token'))
       .filter((name) => !isExternalMongodbPassword(site, name))
       .map((name) => `--renew ${name}`);
-    const passwordAdvice = site.description.mongodb
+    const passwordAdvice = site.config.mongodb
       ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
       : '';
     const tokenAdvice = renewals.includes('--renew admin-token')
@@ -49,7 +49,8 @@ export async function dropHost(
 
 async function wipe(site: Installation, host: string): Promise<void> {
   const marker = await runOnHost(site, host, `cat ${MARKER_FILE} 2>/dev/null || true`);
-  if (!isOwnMarker(site, marker)) return site.say(`${host}: nothing from this installation was found there`);
+  if (!isOwnMarker(site, marker))
+    return site.print(`${host}: nothing from this installation was found there`);
   // The same machine may still be listed under another name.
   const identify = (target: string) =>
     runOnHost(site, target, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
@@ -57,7 +58,7 @@ async function wipe(site: Installation, host: string): Promise<void> {
     [host, ...filterReachable(site, site.hosts)].map(identify),
   );
   if (otherIdentities.includes(identity as string))
-    return site.say(`${host}: kept, because colonnade.yaml lists it under another name`);
+    return site.print(`${host}: kept, because colonnade.yaml lists it under another name`);
   const folders = WIPED_PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
   await runOnHost(
@@ -65,7 +66,7 @@ async function wipe(site: Installation, host: string): Promise<void> {
     host,
     [buildStopAllScript(site, host), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
   );
-  site.say(`${host}: stopped, and its secrets are deleted`);
+  site.print(`${host}: stopped, and its secrets are deleted`);
 }
 
 /** Whether the installed NATS servers list this host as a cluster member. */

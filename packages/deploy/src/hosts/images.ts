@@ -29,9 +29,7 @@ export async function pullImages(site: Installation, host: string): Promise<void
     } catch (error) {
       const problem = `the image ${image} is missing on ${getErrorMessage(error)}`;
       const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
-      const isDefault = parts.every(
-        (part) => !isService(part) && site.description.images[part] === undefined,
-      );
+      const isDefault = parts.every((part) => !isService(part) && site.config.images[part] === undefined);
       const localImages = isDefault ? await runOnHost(site, host, LIST_IMAGES_SCRIPT).catch(() => '') : '';
       const fallbackImage = localImages
         .split('\n')
@@ -41,8 +39,8 @@ export async function pullImages(site: Installation, host: string): Promise<void
       const facts = site.facts.get(host);
       if (fallbackImage === undefined || facts === undefined)
         throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}. ${fix}`);
-      site.facts.set(host, { ...facts, keptImages: { ...facts.keptImages, [image]: fallbackImage } });
-      site.say(
+      site.facts.set(host, { ...facts, fallbackImages: { ...facts.fallbackImages, [image]: fallbackImage } });
+      site.print(
         `warning: ${problem}. ${host} keeps ${fallbackImage}, which may lack security fixes. ${fix}, and apply again`,
       );
     }

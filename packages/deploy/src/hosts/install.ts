@@ -31,11 +31,11 @@ const STOP_ORDER = PARTS.toReversed()
   .join(' ');
 
 export const getRuntime = (site: Installation, host: string): HostRuntime =>
-  site.description.image ? createComposeRuntime(site, host) : createSystemdRuntime(site, host);
+  site.config.image ? createComposeRuntime(site, host) : createSystemdRuntime(site, host);
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
- * @param current the installed process. `reloads` is set if only its certificate or its users' permissions differ
+ * @param current the installed process. `canReload` is set if only its certificate or its users' permissions differ
  */
 export function computeDesiredState(
   site: Installation,
@@ -59,7 +59,7 @@ export function computeDesiredState(
     (!isNats(part) ||
       (runtime.signal !== undefined &&
         stripPermissions(current.files['nats.conf'] ?? '') === stripPermissions(files['nats.conf'] ?? '')));
-  return { files, units, wanted: digestWith({}), reloads: canReload };
+  return { files, units, digest: digestWith({}), canReload };
 }
 
 export type DesiredState = ReturnType<typeof computeDesiredState>;
@@ -91,7 +91,7 @@ export function installInstance(
 export async function writeDesiredState(
   site: Installation,
   instance: Instance,
-  { files, units, wanted: desiredDigest }: DesiredState,
+  { files, units, digest: desiredDigest }: DesiredState,
   onChange: readonly string[],
 ): Promise<boolean> {
   const { part, host } = instance;
@@ -112,7 +112,7 @@ echo changed`;
 }
 
 /** Returns a script that records which files a process is running with. */
-export const buildRecordStartScript = (instance: Instance, { wanted: desiredDigest }: DesiredState): string =>
+export const buildRecordStartScript = (instance: Instance, { digest: desiredDigest }: DesiredState): string =>
   `echo ${desiredDigest} >${STARTED_DIR}/${getInstanceName(instance)}`;
 
 export async function restartInstance(site: Installation, instance: Instance): Promise<void> {

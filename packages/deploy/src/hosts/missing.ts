@@ -31,7 +31,7 @@ export async function recordMissingHosts(site: Installation): Promise<void> {
   if (listHosts(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
   for (const [host, reason] of missing) {
     site.missing.set(host, reason);
-    site.say(`warning: ${host} is unreachable (${reason})`);
+    site.print(`warning: ${host} is unreachable (${reason})`);
   }
 }
 
@@ -44,14 +44,14 @@ export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
 /** The API's address. Unless colonnade.yaml sets `url`, this is the first host that is up. */
 export function getReachableApiUrl(site: Installation): string {
   const [host] = filterReachable(site, site.hosts);
-  return site.description.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
+  return site.config.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
 }
 
 async function findUnreachableReason(site: Installation, host: string): Promise<string | undefined> {
   if (await canReachProxy(site, host)) return undefined;
   // ssh uses the first value given for an option, so the operator's own setting still wins.
-  const ssh = [...site.description.ssh, '-o', 'ConnectTimeout=10'];
-  const siteWithTimeout = { ...site, description: { ...site.description, ssh } };
+  const ssh = [...site.config.ssh, '-o', 'ConnectTimeout=10'];
+  const siteWithTimeout = { ...site, config: { ...site.config, ssh } };
   const output = await runOnHost(siteWithTimeout, host, 'true').catch(getErrorMessage);
   site.signal.throwIfAborted();
   return UNREACHABLE_PATTERN.test(output)

@@ -17,7 +17,7 @@ export async function warnAboutPlacement(
   const cores = await Promise.all(
     multiMergerHosts.map(async (host) => [host, Number(await runOnHost(site, host, 'nproc'))] as const),
   );
-  for (const risk of listPlacementRisks(site, installed, new Map(cores))) site.say(`warning: ${risk}`);
+  for (const risk of listPlacementRisks(site, installed, new Map(cores))) site.print(`warning: ${risk}`);
 }
 
 /** @param cores the number of cores on each host that runs several mergers */

@@ -25,8 +25,8 @@ function describeLayout(site: Installation, servers = listHosts(site, 'nats')): 
     (name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name],
   );
   const ports = customPorts.map((name) => `, ${name} on port ${site.ports[name]}`).join('');
-  const store = site.description.mongodb === undefined ? '' : ', an outside MongoDB';
-  return `${site.description.image ? 'Compose' : 'systemd'} on ${servers.join(', ')}${ports}${store}`;
+  const store = site.config.mongodb === undefined ? '' : ', an outside MongoDB';
+  return `${site.config.image ? 'Compose' : 'systemd'} on ${servers.join(', ')}${ports}${store}`;
 }
 
 /**
@@ -38,8 +38,8 @@ export async function checkHosts(site: Installation, canChangeLayout = false): P
   const release = await readRelease(site);
   checkRootKeys(site);
   const check = async (host: string) => {
-    const { faults, advice } = await inspectHost(site, host);
-    return { faults: [...faults, ...(await findConflicts(site, host, canChangeLayout))], advice };
+    const { problems, advice } = await inspectHost(site, host);
+    return { faults: [...problems, ...(await findConflicts(site, host, canChangeLayout))], advice };
   };
   const reports = await Promise.all(
     filterReachable(site, site.hosts).map((host) =>
@@ -71,7 +71,7 @@ export function prepareSecrets(site: Installation): void {
  */
 export async function preparePrograms(site: Installation, release: Release): Promise<void> {
   await uploadRuntimes(site, release);
-  if (site.description.image)
+  if (site.config.image)
     await Promise.all(filterReachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 

@@ -22,14 +22,14 @@ export type Release = { archive?: string; folder: string };
  * @throws ColonnadeError `misconfigured` if the archive is not a release, has a different version, or does not match
  * SHA256SUMS
  */
-export async function readRelease({ description, dir, version, say }: Installation): Promise<Release> {
-  if (description.image !== undefined) return { folder: CODE_ROOT };
+export async function readRelease({ config, dir, version, print }: Installation): Promise<Release> {
+  if (config.image !== undefined) return { folder: CODE_ROOT };
   const getReleaseFolder = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
-  if (description.release === undefined) return { folder: getReleaseFolder(hashPackage()) };
-  const archive = path.resolve(dir, description.release);
+  if (config.release === undefined) return { folder: getReleaseFolder(hashPackage()) };
+  const archive = path.resolve(dir, config.release);
   if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw createInvalidReleaseError(archive);
   // Verify the checksum first, so that tar never reads a tampered archive.
-  const hash = await hashAndVerify(archive, say);
+  const hash = await hashAndVerify(archive, print);
   const archiveVersion = readArchiveVersion(archive);
   if (archiveVersion !== version) {
     throw new ColonnadeError(
@@ -81,7 +81,7 @@ function createInvalidReleaseError(archive: string): ColonnadeError {
 }
 
 export async function listHostsWithoutRelease(site: Installation, { folder }: Release): Promise<string[]> {
-  if (site.description.image !== undefined) return [];
+  if (site.config.image !== undefined) return [];
   const outputs = await Promise.all(
     filterReachable(site, site.hosts).map((host) =>
       runOnHost(site, host, `[ -d ${folder} ] || echo ${host}`),
@@ -111,7 +111,7 @@ export async function uploadRelease(site: Installation, release: Release): Promi
 tar -xzf - -C ${folder}.partial --strip-components=1 --no-same-owner
 sync -f ${folder}.partial; mv ${folder}.partial ${folder}`;
   const upload = (host: string) => {
-    site.say(`${host}: unpacking ${path.basename(archive)}`);
+    site.print(`${host}: unpacking ${path.basename(archive)}`);
     return runOnHost(
       site,
       host,

@@ -7,14 +7,14 @@ import { buildInstallCommands } from './install-commands.ts';
 import { adviseOnFirewall, findOccupiedPorts } from './ports.ts';
 import { extractDottedNumber, type HostSurvey, surveyHost } from './survey.ts';
 
-/** Without `least`, any version will do. */
-type Requirement = { program: string; least?: string };
+/** Without `minVersion`, any version will do. */
+type Requirement = { program: string; minVersion?: string };
 
-/** `faults` stop the command, `advice` says how to fix them, and `notes` are printed either way. */
-export type HostReport = { faults: string[]; advice: string[]; notes: string[]; facts: HostFacts };
+/** `problems` stop the command, `advice` says how to fix them, and `notes` are printed either way. */
+export type HostReport = { problems: string[]; advice: string[]; notes: string[]; facts: HostFacts };
 
 /** Some distributions' Valkey packages have no `redis-server`. */
-const VALKEY: Requirement = { program: 'valkey-server', least: SERVER_PROGRAMS.redis.least };
+const VALKEY: Requirement = { program: 'valkey-server', minVersion: SERVER_PROGRAMS.redis.minVersion };
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostReport> {
@@ -22,16 +22,16 @@ export async function inspectHost(site: Installation, host: string): Promise<Hos
   if (programs.includes(SERVER_PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = evaluateHost(site, host, await surveyHost(site, host, programs));
   site.facts.set(host, report.facts);
-  for (const note of report.notes) site.say(note);
+  for (const note of report.notes) site.print(note);
   return report;
 }
 
 export function evaluateHost(site: Installation, host: string, survey: HostSurvey): HostReport {
-  const isMet = ({ program, least }: Requirement) => {
+  const isMet = ({ program, minVersion }: Requirement) => {
     const versionOutput = survey.programs[program];
     return (
       Boolean(versionOutput) &&
-      (least === undefined || isVersionAtLeast(extractDottedNumber(versionOutput) ?? '', least))
+      (minVersion === undefined || isVersionAtLeast(extractDottedNumber(versionOutput) ?? '', minVersion))
     );
   };
   const redis = [SERVER_PROGRAMS.redis, VALKEY].find(isMet) ?? SERVER_PROGRAMS.redis;
@@ -42,13 +42,13 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
   const shipped = chooseShippedPrograms(survey, required, unmet);
   const missing = unmet.filter(({ program }) => !shipped.some(({ name }) => name === program));
   const shipsNode = shipped.some(({ name }) => name === 'node');
-  const problems = missing.map(({ program, least }) =>
-    least === undefined
+  const problems = missing.map(({ program, minVersion }) =>
+    minVersion === undefined
       ? `${host} needs ${program}`
-      : `${host} needs ${program} ${least} or later, ${describeVersion(survey.programs[program])}`,
+      : `${host} needs ${program} ${minVersion} or later, ${describeVersion(survey.programs[program])}`,
   );
   return {
-    faults: [...problems, ...findOccupiedPorts(site, host, survey)],
+    problems: [...problems, ...findOccupiedPorts(site, host, survey)],
     advice: adviseOnPrograms(host, survey, missing),
     notes: [
       ...listKernelWarnings(site, host, survey),
@@ -71,18 +71,18 @@ function describeVersion(output = ''): string {
 }
 
 function listRequirements(site: Installation, host: string): Requirement[] {
-  if (site.description.image) return [{ program: 'docker compose', least: '2' }];
+  if (site.config.image) return [{ program: 'docker compose', minVersion: '2' }];
   const parts = listPartsOnHost(site, host);
   const servers = parts.flatMap((part) => {
     if (isService(part) || part === 'sentinel' || part === 'exchange') return [];
     return part === 'nats' && site.isCluster
-      ? { ...SERVER_PROGRAMS.nats, least: MIN_CLUSTER_NATS_VERSION }
+      ? { ...SERVER_PROGRAMS.nats, minVersion: MIN_CLUSTER_NATS_VERSION }
       : SERVER_PROGRAMS[part];
   });
-  const hasTpm = site.description.root_key?.tpm && parts.includes('crypto-kms');
+  const hasTpm = site.config.root_key?.tpm && parts.includes('crypto-kms');
   return [
-    { program: 'systemctl', least: hasTpm ? '250' : '247' },
-    { program: 'node', least: '24' },
+    { program: 'systemctl', minVersion: hasTpm ? '250' : '247' },
+    { program: 'node', minVersion: '24' },
     ...servers,
     ...['tar', 'gzip', 'flock'].map((program) => ({ program })),
   ];
@@ -148,10 +148,10 @@ function listNodeWarnings(site: Installation, host: string, { programs }: HostSu
 
 /** Distributions patch kernels without changing the version number, so this is only a warning. */
 function listKernelWarnings(site: Installation, host: string, { programs, kernel }: HostSurvey): string[] {
-  const mongodb = site.description.image ? getImage(site, 'mongodb') : programs.mongod;
+  const mongodb = site.config.image ? getImage(site, 'mongodb') : programs.mongod;
   if (!listPartsOnHost(site, host).includes('mongodb') || !isKernelIncompatible(String(mongodb), kernel))
     return [];
-  const fix = site.description.image
+  const fix = site.config.image
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
     : 'give a new installation MongoDB 7.0';
   return [

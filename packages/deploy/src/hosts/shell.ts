@@ -22,7 +22,7 @@ export function startOnHost(site: Installation, host: string, script: string): R
   const command = `exec $([ "$(id -u)" = 0 ] || echo sudo -n) sh -ec ${shellQuote(`${PRELUDE}\n${script}`)}`;
   return startProgram(
     'ssh',
-    [...site.description.ssh, ...SSH_OPTIONS, '-T', host, command],
+    [...site.config.ssh, ...SSH_OPTIONS, '-T', host, command],
     { cwd: site.dir, signal: site.signal },
     (reason, code) =>
       `${host}: ${reason}${code === 255 ? ` ("ssh ${host}" must work without prompting)` : ''}`,

@@ -24,7 +24,7 @@ export async function updateInstance(
   desired: DesiredState,
   current: InstalledInstance | undefined,
 ): Promise<'restarted' | 'reloaded' | undefined> {
-  if (desired.reloads) {
+  if (desired.canReload) {
     if (!(await writeDesiredState(site, instance, desired, [buildReloadScript(site, instance)])))
       return undefined;
     const pem = desired.files['tls.crt'] ?? '';
@@ -34,9 +34,9 @@ export async function updateInstance(
       await runOnHost(site, instance.host, buildRecordStartScript(instance, desired));
       return 'reloaded';
     }
-    site.say(`${instance.host}: ${getInstanceName(instance)} did not reload its certificate (${failure})`);
+    site.print(`${instance.host}: ${getInstanceName(instance)} did not reload its certificate (${failure})`);
   }
-  const isPlanned = site.isCluster && current !== undefined && current.started !== desired.wanted;
+  const isPlanned = site.isCluster && current !== undefined && current.started !== desired.digest;
   const beforeRestart = isPlanned ? await handOver(site, instance) : undefined;
   return (await installInstance(site, instance, desired, beforeRestart)) ? 'restarted' : undefined;
 }

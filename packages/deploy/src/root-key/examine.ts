@@ -15,7 +15,7 @@ const UNUSED_PCR = '22';
 
 /** Never runs `unwrap` itself, because only crypto-kms knows whether another attempt could lock an HSM. */
 export async function checkProtector(site: Installation): Promise<DoctorFinding[]> {
-  const { root_key } = site.description;
+  const { root_key } = site.config;
   if (root_key === undefined) return [];
   if (root_key.tpm) {
     const hosts = filterReachable(site, listHosts(site, 'crypto-kms'));
@@ -36,7 +36,7 @@ async function checkTpm(site: Installation, host: string): Promise<DoctorFinding
 done`;
   try {
     const credentials = (await runOnHost(site, host, script)).split('\n');
-    return { check, ...evaluateTpmBinding(credentials, site.description.root_key?.pcrs) };
+    return { check, ...evaluateTpmBinding(credentials, site.config.root_key?.pcrs) };
   } catch (error) {
     const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND_COMMAND} (${getErrorMessage(error)})`;
     return { check, ok: false, detail };

@@ -29,7 +29,7 @@ export async function verifyRootKeysOnHosts(
   release: Release,
   advice = adviseOnUnwrap(site),
 ): Promise<void> {
-  const { root_key } = site.description;
+  const { root_key } = site.config;
   if (root_key === undefined) return;
   await markNewHosts(site);
   // The release contains the recipes.
@@ -46,12 +46,12 @@ export async function verifyRootKeysOnHosts(
         `nothing was restarted: a host cannot decrypt the root key. ${redactStderrTail(getErrorMessage(error))}. ${advice}`,
       );
     }
-    site.say(`${host}: can decrypt the root key`);
+    site.print(`${host}: can decrypt the root key`);
   }
 }
 
 async function storeInTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
-  const pcrs = site.description.root_key?.pcrs?.join('+') ?? '';
+  const pcrs = site.config.root_key?.pcrs?.join('+') ?? '';
   for (const name of listRootKeysInUse(site)) {
     const script = `sh ${folder}/${RECIPES_DIR}/tpm.sh ${TPM_DIR}/${getTpmFileName(site, name)} ${pcrs}
 rm -f ${TPM_FAILURE_FILE}`;
@@ -60,9 +60,9 @@ rm -f ${TPM_FAILURE_FILE}`;
 }
 
 /** Suggest the recovery key only if the protector itself is new, because it helps in no other case. */
-export function adviseOnUnwrap({ description, recoveryKey }: Installation): string {
+export function adviseOnUnwrap({ config, recoveryKey }: Installation): string {
   if (recoveryKey !== undefined) return 'Fix that and try again, or see docs/security/root-key.md#recover';
-  return description.root_key?.tpm
+  return config.root_key?.tpm
     ? 'For a new host or TPM, add --recovery-key FILE'
     : 'Fix that and try again. You need --recovery-key FILE only if the protector has a new key';
 }
@@ -85,7 +85,7 @@ async function verifyOnHost(site: Installation, host: string, release: Release):
   const files = buildServiceFiles(site, 'crypto-kms', host, buildUnwrapTrialScript(site));
   const lines = (await runTrial(site, { part: 'crypto-kms', host }, release, files)).split('\n');
   const warnings = new Set(lines.filter((line) => line.startsWith('warning:')));
-  for (const warning of warnings) site.say(`${host}: ${redactStderrTail(warning)}`);
+  for (const warning of warnings) site.print(`${host}: ${redactStderrTail(warning)}`);
   if (lines.filter((line) => !warnings.has(line)).join() !== listRootKeyIds(site).join())
     throw new Error(
       `${host}: it gets another key. root_key.unwrap must print exactly what root_key.wrap has read`,
@@ -97,7 +97,7 @@ async function verifyOnHost(site: Installation, host: string, release: Release):
  * @returns messages for the operator
  */
 export async function cleanUpRootKeys(site: Installation): Promise<string[]> {
-  if (site.description.root_key === undefined) return [];
+  if (site.config.root_key === undefined) return [];
   const hosts = filterReachable(site, listHosts(site, 'crypto-kms'));
   const exclusions = listTpmFiles(site).map((file) => `! -name ${file}`);
   const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${exclusions.join(' ')} -delete`;

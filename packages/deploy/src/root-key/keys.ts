@@ -18,7 +18,7 @@ export function listRequiredKeyExtensions(site: Installation, name: RootKeyName)
   const isNeeded = {
     age: true,
     id: true,
-    wrapped: !site.description.root_key?.tpm,
+    wrapped: !site.config.root_key?.tpm,
     pub: name === 'root-key' && isBootstrapTokenRetired(site),
   };
   return PROTECTED_KEY_EXTENSIONS.filter((extension) => isNeeded[extension]);
@@ -28,8 +28,8 @@ export function listRequiredKeyExtensions(site: Installation, name: RootKeyName)
 export const isRootKeyFile = (file: string): boolean => /^(?:old-)?root-key(?:\.|$)/u.test(file);
 
 /** Whether the installation has this key, in any form. */
-export const hasRootKey = ({ secrets, openedKeys }: Installation, name: RootKeyName): boolean =>
-  openedKeys.has(name) || [name, `${name}.age`, `${name}.id`].some(secrets.has);
+export const hasRootKey = ({ secrets, decryptedKeys }: Installation, name: RootKeyName): boolean =>
+  decryptedKeys.has(name) || [name, `${name}.age`, `${name}.id`].some(secrets.has);
 
 export const listRootKeysInUse = (site: Installation): RootKeyName[] =>
   ROOT_KEY_NAMES.filter((name) => name === 'root-key' || hasRootKey(site, name));
@@ -42,8 +42,8 @@ export const isRotationRequested = (site: Installation): boolean =>
  * Returns the digest that identifies a key on hosts and in backups, without having to decrypt the key.
  * @throws ColonnadeError `misconfigured` if the files with that name belong to two different keys
  */
-export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyName): string | undefined {
-  const keys = [secrets.find(name), openedKeys.get(name)].filter((key) => key !== undefined);
+export function findKeyId({ secrets, decryptedKeys }: Installation, name: RootKeyName): string | undefined {
+  const keys = [secrets.find(name), decryptedKeys.get(name)].filter((key) => key !== undefined);
   const [id, other] = new Set([secrets.find(`${name}.id`) ?? [], keys.map(computeDigest)].flat());
   if (other === undefined) return id;
   throw new ColonnadeError(
@@ -74,8 +74,8 @@ export const getRootKeyId = (site: Installation): string =>
  */
 export function loadRootKey(site: Installation, name: RootKeyName): string | undefined {
   if (!hasRootKey(site, name)) return undefined;
-  const key = site.openedKeys.get(name) ?? site.secrets.find(name) ?? decryptRootKey(site, name);
-  site.openedKeys.set(name, key);
+  const key = site.decryptedKeys.get(name) ?? site.secrets.find(name) ?? decryptRootKey(site, name);
+  site.decryptedKeys.set(name, key);
   findKeyId(site, name);
   return key;
 }
@@ -90,16 +90,16 @@ export const loadRootKeys = (site: Installation) => ({
 });
 
 function decryptRootKey(site: Installation, name: RootKeyName): string {
-  const { secrets, recoveryKey, description } = site;
+  const { secrets, recoveryKey, config } = site;
   const [age, wrapped] = [`${name}.age`, `${name}.wrapped`];
   if (recoveryKey !== undefined && secrets.has(age))
     return decryptWithRecovery(recoveryKey, secrets.get(age), `cannot decrypt ${secrets.path(age)}`);
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
   if (recoveryKey !== undefined)
     throw createRefusal(
-      `${secrets.path(age)} is missing: copy it from a backup${formatRecoverHint(description.kubernetes)}`,
+      `${secrets.path(age)} is missing: copy it from a backup${formatRecoverHint(config.kubernetes)}`,
     );
-  if (description.root_key?.unwrap === undefined || !secrets.has(wrapped))
+  if (config.root_key?.unwrap === undefined || !secrets.has(wrapped))
     throw createRefusal(`${secrets.path(name)} is protected: add --recovery-key FILE`);
   try {
     return String(runProtector(site, 'unwrap', Buffer.from(secrets.get(wrapped), 'base64'))).trim();

@@ -37,7 +37,7 @@ export function decryptWithRecovery(recoveryKey: string, encrypted: string, fail
  * @throws ColonnadeError `misconfigured`
  */
 export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input: Buffer): Buffer {
-  const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.description.root_key?.[verb] ?? ''], {
+  const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.config.root_key?.[verb] ?? ''], {
     input,
     cwd: site.dir,
     env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, RECIPES_DIR) },

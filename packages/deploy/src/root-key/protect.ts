@@ -27,7 +27,7 @@ const createRefusal = (reason: string) =>
  * @throws ColonnadeError `misconfigured`
  */
 export function checkRootKeys(site: Installation): void {
-  const isProtected = site.description.root_key !== undefined;
+  const isProtected = site.config.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
     throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
   for (const name of listRootKeysInUse(site)) {
@@ -64,7 +64,7 @@ function requireProtected(site: Installation, name: RootKeyName): void {
     throw createRefusal(
       secrets.has(name)
         ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
-        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${formatRecoverHint(site.description.kubernetes)}`,
+        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${formatRecoverHint(site.config.kubernetes)}`,
     );
   // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
   if ((secrets.find(`${name}.recipients`) ?? formatRecipients(site)) !== formatRecipients(site))
@@ -84,32 +84,32 @@ function computeProtectionDigest(
   name: RootKeyName,
   read: (file: string) => string | undefined,
 ): string {
-  const { wrap, pcrs = [] } = site.description.root_key ?? {};
+  const { wrap, pcrs = [] } = site.config.root_key ?? {};
   const wrapped = wrap === undefined ? undefined : read(`${name}.wrapped`);
   return computeDigest(JSON.stringify([wrap, read(`${name}.age`)?.trim(), wrapped, ...pcrs]));
 }
 
-const formatRecipients = ({ description }: Installation) =>
-  (description.root_key?.recovery ?? []).toSorted().join('\n');
+const formatRecipients = ({ config }: Installation) =>
+  (config.root_key?.recovery ?? []).toSorted().join('\n');
 
 /**
  * Given a recovery key, rewrites the protected files and creates the root key if it is missing. Otherwise does nothing.
  * @throws ColonnadeError `misconfigured`
  */
 export function protectRootKeys(site: Installation): void {
-  const { recoveryKey, description } = site;
-  if (recoveryKey === undefined || description.root_key === undefined) return;
+  const { recoveryKey, config } = site;
+  if (recoveryKey === undefined || config.root_key === undefined) return;
   // Run all programs before writing, so that a failure leaves the folder untouched.
   const files = listRootKeysInUse(site).flatMap((name) => buildProtectedFiles(site, name, recoveryKey));
   for (const [file, text] of files) site.secrets.put(file, text);
-  if (description.root_key.tpm) for (const name of ROOT_KEY_NAMES) site.secrets.remove(`${name}.wrapped`);
+  if (config.root_key.tpm) for (const name of ROOT_KEY_NAMES) site.secrets.remove(`${name}.wrapped`);
 }
 
 /**
  * Returns the files in the order they must be written. After an interruption, the next run needs only the first file.
  */
 function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
-  const { secrets, description } = site;
+  const { secrets, config } = site;
   const existing = loadRootKey(site, name);
   const key = existing ?? generateRootKey();
   const age = `${name}.age`;
@@ -124,7 +124,7 @@ function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey:
     !decryptsToKey(secrets.get(age), `cannot decrypt ${secrets.path(age)}`)
   )
     throw createRefusal(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
-  const encrypted = encryptForRecovery(key, description.root_key?.recovery ?? []);
+  const encrypted = encryptForRecovery(key, config.root_key?.recovery ?? []);
   if (!decryptsToKey(encrypted, 'does not match any key in root_key.recovery'))
     throw createRefusal('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
@@ -154,8 +154,8 @@ function wrap(site: Installation, key: string, wasProtected: boolean): string {
   throw createRefusal('root_key.wrap printed the root key itself: it must encrypt its input');
 }
 
-export const listLeftoverPlainKeys = ({ description, secrets }: Installation): RootKeyName[] =>
-  description.root_key === undefined ? [] : ROOT_KEY_NAMES.filter(secrets.has);
+export const listLeftoverPlainKeys = ({ config, secrets }: Installation): RootKeyName[] =>
+  config.root_key === undefined ? [] : ROOT_KEY_NAMES.filter(secrets.has);
 
 /**
  * Call this last, once crypto-kms is running with the protected key.

@@ -36,7 +36,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     return `${id}:${id}`;
   };
   const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = getConfigDir(part)) => ({
-    image: site.facts.get(host)?.keptImages?.[String(getImage(site, part))] ?? getImage(site, part),
+    image: site.facts.get(host)?.fallbackImages?.[String(getImage(site, part))] ?? getImage(site, part),
     entrypoint: ['/bin/sh', '-e', `${getConfigDir(part)}/start`],
     ...(copy !== undefined && { environment: getInstanceEnv(site, { part, host, copy }) }),
     user: owner(part),
@@ -52,7 +52,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     ...(part === 'proxy' && { stop_signal: 'SIGTERM' }),
     ...(shouldStopWithSigkill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
-    ulimits: { core: 0, nofile: site.description.open_files ?? 65_536 },
+    ulimits: { core: 0, nofile: site.config.open_files ?? 65_536 },
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [

@@ -43,7 +43,7 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
     files(process, releaseDir) {
       const { part } = process;
       const unit = renderUnit(site, { ...process, host }, getUser(part), isService(part) ? releaseDir : '/');
-      const hasTpm = part === 'crypto-kms' && site.description.root_key?.tpm;
+      const hasTpm = part === 'crypto-kms' && site.config.root_key?.tpm;
       return {
         [getUnitPath(getInstanceName(process))]: hasTpm
           ? `${unit}\n[Unit]\nWants=${getUnitName(TPM_CHECK)}\n`
@@ -76,7 +76,7 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
 
 /** PrivateDevices=yes hides an HSM from its library, and can hide the TPM from systemd's own decryption. */
 function renderDeviceSettings(site: Installation, part: Part): string {
-  const { tpm, devices = [] } = site.description.root_key ?? {};
+  const { tpm, devices = [] } = site.config.root_key ?? {};
   const allowed = [...(tpm ? ['/dev/tpmrm0'] : []), ...devices];
   if (part !== 'crypto-kms' || allowed.length === 0) return 'PrivateDevices=yes';
   const loads = listTpmFiles(site).map((file) => `LoadCredentialEncrypted=${file}:${TPM_DIR}/${file}`);

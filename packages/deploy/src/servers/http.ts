@@ -24,7 +24,7 @@ async function send(site: Installation, url: string, options: RequestOptions = {
   const isTls = url.startsWith('https:');
   // An ingress usually has a public certificate.
   const ca = isTls
-    ? [site.secrets.get('ca.crt'), ...(site.description.kubernetes ? getCACertificates() : [])]
+    ? [site.secrets.get('ca.crt'), ...(site.config.kubernetes ? getCACertificates() : [])]
     : [];
   try {
     const request = (isTls ? https : http).request(url, {
@@ -48,7 +48,7 @@ export async function probeService(site: Installation, instance: Instance): Prom
   const { secrets } = site;
   const { part, host, copy } = instance;
   const { status, body } =
-    part === 'pillar-api' && !site.description.kubernetes
+    part === 'pillar-api' && !site.config.kubernetes
       ? await send(
           site,
           `https://${host}:${site.ports.proxyPeers}/readyz${copy === undefined ? '' : `?events=${copy}`}`,

@@ -100,7 +100,7 @@ export async function updateMemberAddresses(site: Installation): Promise<void> {
 
 /** Creates or updates the users: one with minimal privileges for each of the two services, and `admin` for backups. */
 export async function provisionMongodb(site: Installation): Promise<void> {
-  if (site.description.mongodb !== undefined) return;
+  if (site.config.mongodb !== undefined) return;
   await using client = connect(site, buildMongodbUrl(site), true);
   const db = client.db(DATABASE_NAME);
   const upsertUser = (user: string, role: string) =>
@@ -131,8 +131,7 @@ async function upsert(db: Db, kind: 'Role' | 'User', name: string, body: object)
 export function getMongodbEstateLocation(site: Installation): EstateLocation {
   // Unlike a request, a backup or a restore can wait for an election or a busy server.
   const timeouts = { selectTimeoutMs: 30_000 };
-  if (site.description.mongodb !== undefined)
-    return { ...getExternalMongodbLocation(site, 'admin'), ...timeouts };
+  if (site.config.mongodb !== undefined) return { ...getExternalMongodbLocation(site, 'admin'), ...timeouts };
   const login = {
     ...timeouts,
     user: 'admin',

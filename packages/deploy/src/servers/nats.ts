@@ -63,7 +63,7 @@ export async function withNats<T>(
 
 /** Every stream of NATS and of the exchange. @throws Error if one of them does not answer */
 export async function listAllStreams(site: Installation): Promise<StreamInfo[]> {
-  const inboxes = site.description.exchange ? await withNats(site, 'exchange', listStreams(site)) : [];
+  const inboxes = site.config.exchange ? await withNats(site, 'exchange', listStreams(site)) : [];
   return [...(await withNats(site, 'backup', listStreams(site))), ...inboxes];
 }
 
@@ -131,7 +131,7 @@ export async function removePeer(
 
 export async function listRunningProcesses(site: Installation): Promise<{ name: string; version: string }[]> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
-  return await inspector.services(1000);
+  return await inspector.listServices(1000);
 }
 
 /** @throws Error if this server is too old for a cluster */
@@ -154,9 +154,9 @@ export function requireSupportedNatsVersion(version: string, isCluster: boolean)
 export async function checkNatsStorage(site: Installation): Promise<string> {
   await using inspector = await connectInspector({
     ...buildConnectionOptions(site, 'operator'),
-    limitMs: site.timeoutMs ?? 5000,
+    timeoutMs: site.timeoutMs ?? 5000,
   });
-  const { unstored } = await inspector.storage();
+  const { unstored } = await inspector.readStorage();
   if (unstored.length === 0) return 'no service is stuck waiting for a stream';
   throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS_ADVICE}`);
 }
@@ -186,7 +186,7 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
  * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
  */
 export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
-  const { streams, settings } = site.description;
+  const { streams, settings } = site.config;
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
     replicas: listHosts(site, 'nats').length,
@@ -202,7 +202,7 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   });
   const losses = plan.changes.filter(({ removedBy }) => removedBy).map(({ text }) => text);
   if (losses.length > 0 && !canRemove) {
-    const commands = site.description.kubernetes
+    const commands = site.config.kubernetes
       ? '"node lib/colonnade.cjs deploy provision --shrink --file /site/colonnade.yaml" in the pod of deployment/provision'
       : '"colonnade deploy provision --shrink", then "colonnade deploy apply"';
     throw new ColonnadeError(
@@ -215,10 +215,10 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
     backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
     certificates: listUnmonitoredCertificates(site),
     // Kubernetes schedules and replaces pods itself, so there is no placement to record.
-    placement: site.description.kubernetes
+    placement: site.config.kubernetes
       ? []
       : listInstances(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
-    minimums: site.description.kubernetes
+    minimums: site.config.kubernetes
       ? Object.fromEntries(
           SERVICES.map((service) => [
             service,
@@ -229,5 +229,5 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
     servers: listHosts(site, 'nats'),
   });
   if (plan.changes.length > 0)
-    site.say(`NATS: ${formatQuantity(plan.changes.length, 'change')} to streams and readers`);
+    site.print(`NATS: ${formatQuantity(plan.changes.length, 'change')} to streams and readers`);
 }

@@ -31,11 +31,10 @@ type Warn = (warning: string) => void;
 const createRefusal = (reason: string) =>
   new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
 
-const getDatabaseName = ({ description }: Installation) =>
-  parseMongoUrl(String(description.mongodb)).database;
+const getDatabaseName = ({ config }: Installation) => parseMongoUrl(String(config.mongodb)).database;
 
-function findUrlOption({ description }: Installation, name: string): string | undefined {
-  const options = [...new URLSearchParams(description.mongodb?.split('?')[1])];
+function findUrlOption({ config }: Installation, name: string): string | undefined {
+  const options = [...new URLSearchParams(config.mongodb?.split('?')[1])];
   return options.find(([key]) => key.toLowerCase() === name)?.[1];
 }
 
@@ -103,7 +102,7 @@ function buildMissingPasswordProblem(site: Installation, account: MongodbAccount
  * @throws ColonnadeError `misconfigured` with the commands that create the users
  */
 export function requireExternalMongodbPasswords(site: Installation): void {
-  if (site.description.mongodb === undefined) return;
+  if (site.config.mongodb === undefined) return;
   const missing = MONGODB_ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
   assertNoProblems(missing.map((account) => buildMissingPasswordProblem(site, account)));
 }
@@ -134,17 +133,16 @@ const findAllProblems = async (site: Installation, onWarning?: Warn) =>
  * @throws ColonnadeError `misconfigured` with the commands that create the missing roles and users; `unavailable`
  */
 export async function requireExternalMongodbUsers(site: Installation): Promise<void> {
-  if (site.description.mongodb === undefined) return;
+  if (site.config.mongodb === undefined) return;
   const tls = findUrlOption(site, 'tls') ?? findUrlOption(site, 'ssl');
-  const isEncrypted =
-    tls === undefined ? site.description.mongodb.startsWith('mongodb+srv:') : tls === 'true';
+  const isEncrypted = tls === undefined ? site.config.mongodb.startsWith('mongodb+srv:') : tls === 'true';
   if (!isEncrypted && !site.secrets.has(EXTERNAL_MONGODB_CA_FILE))
-    site.say(
+    site.print(
       `warning: connections to MongoDB are not encrypted. Add tls=true to its URL, or add secrets/${EXTERNAL_MONGODB_CA_FILE}`,
     );
   const warnings = new Set<string>();
   const problems = await findAllProblems(site, (warning) => warnings.add(warning));
-  for (const warning of warnings) site.say(`warning: ${warning}`);
+  for (const warning of warnings) site.print(`warning: ${warning}`);
   assertNoProblems(problems);
 }
 
@@ -157,11 +155,11 @@ function assertNoProblems(problems: readonly AccountProblem[]): void {
 }
 
 export async function checkExternalMongodb(site: Installation): Promise<DoctorFinding[]> {
-  if (site.description.mongodb === undefined) return [];
+  if (site.config.mongodb === undefined) return [];
   const finding = await runCheck('mongodb', async () => {
     const problems = (await findAllProblems(site)).map(({ text }) => text);
     if (problems.length === 0) return 'all three users can log in and have their privileges';
-    const printer = site.description.kubernetes
+    const printer = site.config.kubernetes
       ? 'the log of a new provision pod'
       : '"colonnade deploy apply --dry-run"';
     throw new Error(`${problems.join('; ')}: ${printer} prints the commands`);
@@ -185,7 +183,7 @@ export async function checkExternalEstate(
   installed: readonly InstalledInstance[],
   renewed: readonly string[],
 ): Promise<void> {
-  const url = site.description.mongodb;
+  const url = site.config.mongodb;
   if (url === undefined) return;
   const password = renewed.find((name) => isExternalMongodbPassword(site, name));
   if (password !== undefined)
@@ -210,7 +208,7 @@ export async function checkExternalEstate(
  * @throws ColonnadeError `misconfigured`
  */
 export async function requireEmptyDatabase(site: Installation): Promise<void> {
-  if (site.description.mongodb === undefined || !(await hasEstate(site))) return;
+  if (site.config.mongodb === undefined || !(await hasEstate(site))) return;
   throw createRefusal(
     `the database ${getDatabaseName(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one`,
   );

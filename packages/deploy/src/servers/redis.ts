@@ -61,7 +61,7 @@ export async function reloadRedisCertificate(site: Installation, host: string): 
 export async function demoteRedis(site: Installation, host: string): Promise<void> {
   const failure = await tryUntilTimeout(site, FAILOVER_TIMEOUT_MS, () => failOver(site, host));
   if (failure !== undefined)
-    site.say(`warning: redis on ${host} restarts while it may be the primary (${failure})`);
+    site.print(`warning: redis on ${host} restarts while it may be the primary (${failure})`);
 }
 
 async function failOver(site: Installation, host: string): Promise<void> {
@@ -85,7 +85,7 @@ async function failOver(site: Installation, host: string): Promise<void> {
   if (failure !== undefined) throw new Error(failure);
   await redis.call('CLIENT', 'KILL', 'TYPE', 'normal');
   await redis.call('CONFIG', 'REWRITE');
-  site.say(`${host}: redis is no longer the primary`);
+  site.print(`${host}: redis is no longer the primary`);
 }
 
 export async function listRedisUsers(site: Installation, host: string): Promise<string[]> {
@@ -104,7 +104,7 @@ export async function provisionRedis(site: Installation): Promise<void> {
     );
     if (staleUsers.length === 0) continue;
     await redis.call('ACL', 'DELUSER', ...staleUsers);
-    site.say(`${host}: removed the Redis users ${staleUsers.join(', ')}`);
+    site.print(`${host}: removed the Redis users ${staleUsers.join(', ')}`);
   }
 }
 

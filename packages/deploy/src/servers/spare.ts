@@ -13,7 +13,7 @@ export async function addSpareHost(
   site: Installation,
   installed: readonly InstalledInstance[],
 ): Promise<void> {
-  const hasOwnMongodb = site.description.mongodb === undefined;
+  const hasOwnMongodb = site.config.mongodb === undefined;
   const replaced = hasOwnMongodb
     ? await retry(site, 'MongoDB', () => findReplacedMember(site))
     : findReplacedRoute(site, installed);
@@ -24,7 +24,7 @@ export async function addSpareHost(
       await retry(site, `${part} on ${spare}`, () => removePeer(site, part, lost, spare));
   }
   if (hasOwnMongodb) await retry(site, 'MongoDB', () => updateMemberAddresses(site));
-  site.say(`${spare}: takes the place of ${lost}, and is copying the data`);
+  site.print(`${spare}: takes the place of ${lost}, and is copying the data`);
 }
 
 /**

@@ -16,8 +16,8 @@ import {
 import { type Architecture, getNodePackage, getProgramFolder, type PinnedProgram } from './pins.ts';
 
 const BUILDERS = {
-  node: { tool: 'npm', doing: 'downloading', build: downloadNode },
-  'nats-server': { tool: 'go', doing: 'compiling', build: compileNats },
+  node: { tool: 'npm', progressVerb: 'downloading', build: downloadNode },
+  'nats-server': { tool: 'go', progressVerb: 'compiling', build: compileNats },
 };
 
 const getCacheDir = ({ arch }: PinnedProgram) =>
@@ -41,9 +41,11 @@ export async function packRuntime(
   report: ReportProgress,
 ): Promise<void> {
   for (const pin of pins) {
-    const { doing, build } = BUILDERS[pin.name];
+    const { progressVerb, build } = BUILDERS[pin.name];
     await installOnce(path.join(getCacheDir(pin), getProgramFolder(pin)), async (partial) => {
-      report(`${doing} ${getProgramFolder(pin)} for ${pin.arch} (only once; this can take a few minutes)`);
+      report(
+        `${progressVerb} ${getProgramFolder(pin)} for ${pin.arch} (only once; this can take a few minutes)`,
+      );
       await build(partial, pin.arch, getInstallerEnv(process.env));
       // Each part runs under its own account, so make the files readable regardless of the local umask.
       await runCommand('chmod', ['-R', 'a+rX,u+w,go-w', partial]);

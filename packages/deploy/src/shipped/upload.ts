@@ -48,7 +48,7 @@ export async function checkRuntimeSources(site: Installation, release: Release):
     if (existsSync(archive)) {
       if (!hasChecksum(archive))
         throw createRefusal(`${archive} cannot be verified: put the SHA256SUMS of its release next to it`);
-      await hashAndVerify(archive, site.say);
+      await hashAndVerify(archive, site.print);
       continue;
     }
     const tools = [...new Set(listMissingBuildTools(uploads))].join(' and ');
@@ -69,7 +69,7 @@ export async function uploadRuntimes(site: Installation, release: Release): Prom
       ? suppliedArchive
       : path.join(staging.dir, path.basename(suppliedArchive));
     const pins = [...new Set(uploads.map(({ name }) => name))].map((name) => ({ name, arch }));
-    if (archive !== suppliedArchive) await packRuntime(archive, pins, site.say);
+    if (archive !== suppliedArchive) await packRuntime(archive, pins, site.print);
     const uploadsByHost = [...Map.groupBy(uploads, ({ host }) => host)];
     await Promise.all(
       uploadsByHost.map(([host, hostUploads]) => unpack(site, host, hostUploads, archive, release)),
@@ -92,7 +92,7 @@ tar -xzf - --no-same-owner ${folders.join(' ')}
 ${pins.map((pin) => `${getProgramFolder(pin)}/bin/${pin.name} --version`).join('\n')}
 sync -f .; mv ${folders.join(' ')} ${RUNTIME_ROOT}; cd /; rmdir ${partial}
 if [ -d ${release.folder} ]; then ${buildLauncherScript(site, host, release)}; fi`;
-  site.say(`${host}: unpacking ${folders.join(', ')}`);
+  site.print(`${host}: unpacking ${folders.join(', ')}`);
   await runOnHost(site, host, script, createReadStream(archive)).catch((error) => {
     site.signal.throwIfAborted();
     throw new ColonnadeError(

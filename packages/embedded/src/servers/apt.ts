@@ -7,7 +7,7 @@ import { runCommand } from './tools.ts';
 
 export type AptOptions = {
   /** Replaces the system's sources. */
-  from?: AptMirror | undefined;
+  mirror?: AptMirror | undefined;
   /** Defaults to `missing`. With `all`, even the C library is included. */
   dependencies?: 'missing' | 'all' | 'none';
 };
@@ -27,7 +27,7 @@ export async function downloadPackages(
   packages: readonly string[],
   dir: string,
   env: NodeJS.ProcessEnv,
-  { from, dependencies = 'missing' }: AptOptions,
+  { mirror, dependencies = 'missing' }: AptOptions,
 ): Promise<void> {
   const createApt =
     (flags: readonly string[]): Apt =>
@@ -37,14 +37,14 @@ export async function downloadPackages(
     await apt('download', ...(dependencies === 'none' ? packages : await addDependencies(apt, packages)));
   };
   const downloadWithPrivateLists = async () => {
-    const apt = createApt(await prepareLists(dir, { from, dependencies }));
+    const apt = createApt(await prepareLists(dir, { mirror, dependencies }));
     // One broken source is harmless if another has the packages. Otherwise, it is the likely cause.
     const [update] = await Promise.allSettled([apt('update', '--quiet', '--quiet')]);
     await download(apt).catch((error: unknown) => {
       throw update.status === 'rejected' ? update.reason : error;
     });
   };
-  if (from || dependencies === 'all') return await downloadWithPrivateLists();
+  if (mirror || dependencies === 'all') return await downloadWithPrivateLists();
   // The system's package lists may be missing or out of date.
   await download(createApt([])).catch(downloadWithPrivateLists);
 }
@@ -64,7 +64,7 @@ async function addDependencies(apt: Apt, requestedPackages: readonly string[]): 
 }
 
 /** Prepares `dir` for private package lists, and returns the apt options that select them. */
-async function prepareLists(dir: string, { from, dependencies }: AptOptions): Promise<string[]> {
+async function prepareLists(dir: string, { mirror, dependencies }: AptOptions): Promise<string[]> {
   const getPath = (name: string) => path.join(dir, name);
   for (const folder of ['state/lists/partial', 'cache/archives/partial', 'empty'])
     await mkdir(getPath(folder), { recursive: true });
@@ -76,14 +76,14 @@ async function prepareLists(dir: string, { from, dependencies }: AptOptions): Pr
     `Dir::Cache=${getPath('cache')}`,
     // Container images turn this cache off, so that every command would parse the lists again.
     'Dir::Cache::pkgcache=pkgcache.bin',
-    `Dir::State::status=${from || dependencies === 'all' ? getPath('nothing') : '/var/lib/dpkg/status'}`,
+    `Dir::State::status=${mirror || dependencies === 'all' ? getPath('nothing') : '/var/lib/dpkg/status'}`,
     // When run as root, apt would otherwise switch to a user that cannot access a private folder.
     'APT::Sandbox::User=root',
     // By default, an unreachable mirror is only a warning.
     'APT::Update::Error-Mode=any',
   ];
-  if (from) {
-    await writeFile(getPath('sources.list'), formatSources(from));
+  if (mirror) {
+    await writeFile(getPath('sources.list'), formatSources(mirror));
     options.push(
       `Dir::Etc::sourcelist=${getPath('sources.list')}`,
       `Dir::Etc::sourceparts=${getPath('empty')}`,

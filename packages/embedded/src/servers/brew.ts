@@ -14,7 +14,7 @@ export function createBrewMethod(program: string, env: NodeJS.ProcessEnv, formul
   };
   return {
     folder: `${program}-brew`,
-    offer: async () =>
+    findInstaller: async () =>
       isOnPath('brew', env) &&
       (await confirmInstall(formula)) && { label: 'Homebrew (system-wide)', install },
   };

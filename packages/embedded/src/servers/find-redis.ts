@@ -18,10 +18,14 @@ const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'n
 
 export const REDIS_SERVER_SPEC: ServerSpec = {
   name: NAME,
-  atLeast: [7, 0],
+  minVersion: [7, 0],
   variable: 'COLONNADE_REDIS_SERVER',
-  ways: (env) => [createAptMethod(env), createCondaMethod(env), createBrewMethod(NAME, env, 'redis')],
-  remedy: getManualInstall,
+  listInstallMethods: (env) => [
+    createAptMethod(env),
+    createCondaMethod(env),
+    createBrewMethod(NAME, env, 'redis'),
+  ],
+  getManualInstall,
 };
 
 /** @throws ColonnadeError `unavailable` with the command that installs it */
@@ -32,10 +36,10 @@ export async function findRedisServer(options: FindServerOptions): Promise<Serve
 function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
   return {
     folder: `${NAME}-debian-${process.arch}`,
-    async offer() {
+    async findInstaller() {
       if (!isOnPath('apt-get', env)) return false;
       const mirror = await findLaterRelease(env);
-      const options = { from: mirror, dependencies: mirror ? 'all' : 'missing' } as const;
+      const options = { mirror, dependencies: mirror ? 'all' : 'missing' } as const;
       return {
         label: `${mirror ? formatReleaseName(mirror) : 'apt'} (unpacked into the cache)`,
         install: (dir) => installDebianPackages(NAME, [NAME, 'redis-tools'], dir, env, options),
@@ -50,7 +54,7 @@ function createCondaMethod(env: NodeJS.ProcessEnv): InstallMethod {
     runCommand('micromamba', [...create, '--prefix', dir, `${NAME}=7.2`], { env });
   return {
     folder: `${NAME}-conda-${process.platform}-${process.arch}`,
-    offer: async () => isOnPath('micromamba', env) && { label: 'conda-forge', install },
+    findInstaller: async () => isOnPath('micromamba', env) && { label: 'conda-forge', install },
   };
 }
 

@@ -27,18 +27,18 @@ export type InstallMethod = {
   /** The folder's name in the tools cache. */
   folder: string;
   /** Returns false if this machine lacks the tools for this method, or the user declines it. */
-  offer: () => Promise<Installer | false>;
+  findInstaller: () => Promise<Installer | false>;
 };
 
 export type ServerSpec = {
   name: string;
   /** The oldest supported version, as `[major, minor]`. */
-  atLeast: readonly [number, number];
+  minVersion: readonly [number, number];
   /** The environment variable that points to a binary and skips the search. */
   variable: string;
   /** In order of preference. */
-  ways: (env: NodeJS.ProcessEnv) => InstallMethod[];
-  remedy: (env: NodeJS.ProcessEnv) => Promise<ManualInstall>;
+  listInstallMethods: (env: NodeJS.ProcessEnv) => InstallMethod[];
+  getManualInstall: (env: NodeJS.ProcessEnv) => Promise<ManualInstall>;
 };
 
 /**
@@ -60,10 +60,10 @@ export async function findServers<Key extends string>(
       continue;
     }
     lines.push(
-      `${spec.name} ${spec.atLeast.join('.')} or later was not found and could not be installed.`,
+      `${spec.name} ${spec.minVersion.join('.')} or later was not found and could not be installed.`,
       ...result.failures,
     );
-    manualInstalls.push(await spec.remedy(env));
+    manualInstalls.push(await spec.getManualInstall(env));
   }
   if (manualInstalls.length === 0) return binaries as Record<Key, ServerBinary>;
   lines.push('Run this command, and then try again:', `  ${suggestInstallCommand(manualInstalls, env)}`);
@@ -74,7 +74,7 @@ async function findInstalled(spec: ServerSpec, env: NodeJS.ProcessEnv): Promise<
   const configuredPath = env[spec.variable];
   if (configuredPath) return await useConfiguredBinary(spec, configuredPath);
   const cached = spec
-    .ways(env)
+    .listInstallMethods(env)
     .map((method) => path.join(getToolsCacheDir(env), method.folder, 'bin', spec.name));
   for (const file of [
     ...findOnPath(spec.name, env),
@@ -82,7 +82,7 @@ async function findInstalled(spec: ServerSpec, env: NodeJS.ProcessEnv): Promise<
     ...cached,
   ]) {
     const version = await readVersion(file);
-    if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
+    if (version && meetsMinVersion(version, spec.minVersion)) return { path: file, version };
   }
   return undefined;
 }
@@ -93,8 +93,8 @@ async function install(
   report: ReportProgress,
 ): Promise<ServerBinary | { failures: string[] }> {
   const failures: string[] = [];
-  for (const method of spec.ways(getInstallerEnv(env))) {
-    const installer = await method.offer();
+  for (const method of spec.listInstallMethods(getInstallerEnv(env))) {
+    const installer = await method.findInstaller();
     if (!installer) continue;
     const dir = path.join(getToolsCacheDir(env), method.folder);
     const result = await runInstaller(spec, installer, dir, report).catch((error: Error) => error);
@@ -107,7 +107,7 @@ async function install(
 
 async function useConfiguredBinary(spec: ServerSpec, file: string): Promise<ServerBinary> {
   const version = await readVersion(file);
-  if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
+  if (version && meetsMinVersion(version, spec.minVersion)) return { path: file, version };
   const problem = version ? `is version ${version}` : 'cannot be run';
   throw new ColonnadeError(
     'misconfigured',
@@ -126,7 +126,7 @@ async function runInstaller(
     const version = await readVersion(path.join(partial, 'bin', spec.name));
     if (!version)
       throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
-    if (!meetsMinVersion(version, spec.atLeast))
+    if (!meetsMinVersion(version, spec.minVersion))
       throw new ColonnadeError('unavailable', `version ${version} is too old`);
   };
   const onWait = () => report(`${spec.name}: waiting for another process to finish installing it`);

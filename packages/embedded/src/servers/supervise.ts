@@ -15,7 +15,7 @@ export type RunningServer = AsyncDisposable & {
   /** Stops the process if it is running, and starts it again with the same address, configuration and store. */
   restart: () => Promise<void>;
   /** Resolves when the current process exits, unless it was stopped through this object. */
-  endedByItself: () => Promise<ExitStatus>;
+  waitForUnexpectedExit: () => Promise<ExitStatus>;
 };
 
 const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
@@ -50,7 +50,7 @@ export function superviseServer(
       await child.stop();
       child = await startAgain();
     },
-    endedByItself: () => {
+    waitForUnexpectedExit: () => {
       const watched = child;
       return new Promise((resolve) => {
         void watched.exited.then((exit) => {
@@ -103,7 +103,7 @@ export async function waitUntilReady<T>(
     report(`${name} is still starting after ${seconds} s; its log: ${logFile}`),
   );
   let result: T | undefined;
-  await poll({ limitMs, pause: 20 }, async () => {
+  await poll({ timeoutMs: limitMs, pause: 20 }, async () => {
     if (child.exit) return true;
     result = await probe();
     if (result === undefined) reportProgress();

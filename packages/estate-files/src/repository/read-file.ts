@@ -17,7 +17,7 @@ export type ParsedFile = {
   file: string;
   content: ValueObject;
   /** Returns the line of the key at `path`, or of its nearest ancestor. */
-  lineOf(path: readonly string[]): number | undefined;
+  findLine(path: readonly string[]): number | undefined;
 };
 
 export type FileFindings = { problems: FileProblem[]; notes: FileWarning[] };
@@ -51,7 +51,7 @@ export function parseEstateFile(
         reason: `warning: ${describeRespelling(respelling, 'perhaps')}`,
         respelling,
       });
-    return { file, content: value, lineOf: createLineFinder(text) };
+    return { file, content: value, findLine: createLineFinder(text) };
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     return addProblem(error.line, error.message.replace(/ \(line \d+, (column \d+)\)$/u, ' ($1)'));
@@ -59,9 +59,9 @@ export function parseEstateFile(
 }
 
 /** Line numbers are needed only for messages, so the second parse is deferred until one is requested. */
-function createLineFinder(text: string): ParsedFile['lineOf'] {
+function createLineFinder(text: string): ParsedFile['findLine'] {
   let find: ReturnType<typeof createKeyLineFinder> | undefined;
-  const findLine: ParsedFile['lineOf'] = (path) => {
+  const findLine: ParsedFile['findLine'] = (path) => {
     find ??= createKeyLineFinder(text);
     return path.length === 0 ? undefined : (find(path) ?? findLine(path.slice(0, -1)));
   };
@@ -73,7 +73,7 @@ function createLineFinder(text: string): ParsedFile['lineOf'] {
  * @param path the key to report; defaults to the field named in the error
  */
 export function runFileCheck<T>(
-  { file, lineOf }: ParsedFile,
+  { file, findLine }: ParsedFile,
   problems: FileProblem[],
   check: () => T,
   path?: readonly string[],
@@ -82,7 +82,7 @@ export function runFileCheck<T>(
     return check();
   } catch (error) {
     if (!(error instanceof ColonnadeError)) throw error;
-    problems.push({ file, line: lineOf(path ?? error.field?.split('.') ?? []), reason: error.message });
+    problems.push({ file, line: findLine(path ?? error.field?.split('.') ?? []), reason: error.message });
     return undefined;
   }
 }

@@ -121,15 +121,16 @@ function buildRecords(
   const records: LocatedRecord[] = [];
   const fileByKey = new Map<string, string>();
   for (const parsedFile of files) {
-    const { file, content, lineOf } = parsedFile;
+    const { file, content, findLine } = parsedFile;
     const warn = (path: readonly string[], warnings: readonly string[]) => {
-      for (const warning of warnings) notes.push({ file, line: lineOf(path), reason: `warning: ${warning}` });
+      for (const warning of warnings)
+        notes.push({ file, line: findLine(path), reason: `warning: ${warning}` });
     };
     const isMain = isMainFile(stem, parsedFile);
     const knownKeys = [...(isMain ? SCOPE_FIELDS[scope.kind] : []), ...PILLAR_SECTIONS];
     for (const key of orderedKeys(content).filter((candidate) => !knownKeys.includes(candidate))) {
       const reason = `${describeFieldPath([key])} is not one of ${knownKeys.join(', ')}; put pillars under "pillars"`;
-      problems.push({ file, line: lineOf([key]), reason });
+      problems.push({ file, line: findLine([key]), reason });
     }
     const scopeRecord =
       parsedFile === files[0]
@@ -158,7 +159,7 @@ function buildRecords(
           record,
           file,
           line: (field = []) =>
-            lineOf([...path, ...field.map((segment) => String(decodeOutlineKey(segment)))]),
+            findLine([...path, ...field.map((segment) => String(decodeOutlineKey(segment)))]),
         });
       }
     }
@@ -176,7 +177,9 @@ function buildSchemaRecords(
   return members.flatMap(([key, definition]) => {
     const path = ['schemas', String(decodeOutlineKey(key))];
     const record = runFileCheck(parsedFile, problems, () => parseSchemaEntry(scope, key, definition), path);
-    return record === undefined ? [] : { record, file: parsedFile.file, line: () => parsedFile.lineOf(path) };
+    return record === undefined
+      ? []
+      : { record, file: parsedFile.file, line: () => parsedFile.findLine(path) };
   });
 }
 

@@ -49,13 +49,13 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
       const query: Document = { ...filter, ...buildFilter('marks', where), ...cursorFilter };
       return (await versions.find(query, options).toArray()).map((document) => toRow('marks', document));
     },
-    async findLater(source, field, above) {
+    async findFirstVersionsAfter(source, field, above) {
       const { filter, hint } = buildSourceQuery(source, field === 'tick');
       const $match = { ...filter, ...buildFilter('marks', { [field]: { above } }) };
       const groups = await aggregate(hint, { $match }, { $group: { _id: '$pid', tick: { $min: '$tick' } } });
       return groups.map(({ _id, tick }) => ({ pid: _id, tick: toNumber(tick) }));
     },
-    async findEnds(pids, order, upTo) {
+    async findBoundaryVersions(pids, order, upTo) {
       if (pids.length === 0) return [];
       const direction = order === 'first' ? 1 : -1;
       const groups = await aggregate(
@@ -69,12 +69,12 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
     },
     findDeletions: ({ name, after, limit }) =>
       readPids(buildFilter('marks', { op: 'delete', pid: { above: after }, name }), INDEX.deletion, limit),
-    async findStanding(pillarenv) {
+    async findPidsInScope(pillarenv) {
       // Another program's pillars have no pid until they are adopted.
       const options = { ...queryOptions, hint: INDEX.pillarEnv, projection: ONLY_PID };
       return (await pillars.find({ pillarenv, pid: { $gt: '' } }, options).toArray()).map(({ pid }) => pid);
     },
-    async findStood(pillarenv, after, limit) {
+    async findPidsEverInScope(pillarenv, after, limit) {
       const filter = { pillarenv, pid: { $gt: after } };
       const scannedPids = await readPids(filter, INDEX.versionEnv, limit * VERSIONS_PER_PILLAR);
       const distinctPids = [...new Set(scannedPids)];
@@ -85,7 +85,8 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
         : await readDistinctPids(INDEX.versionEnv, filter, { $sort: { _id: 1 } }, { $limit: limit + 1 });
       return { pids: pids.slice(0, limit), next: pids.length > limit ? pids[limit - 1] : undefined };
     },
-    keepStood: (pids, pillarenvs) => filterPids(pids, INDEX.versionEnv, { pillarenv: { $in: pillarenvs } }),
-    keepOutlined: (pids) => filterPids(pids, INDEX.versionOutline, { has_outline: true }),
+    filterEverInScopes: (pids, pillarenvs) =>
+      filterPids(pids, INDEX.versionEnv, { pillarenv: { $in: pillarenvs } }),
+    filterEverOutlined: (pids) => filterPids(pids, INDEX.versionOutline, { has_outline: true }),
   };
 }

@@ -83,8 +83,8 @@ function fromBody(change: PackedMutation): PackedMutation {
 
 /** Gives access to the staged changes, so that they can be applied in one transaction. */
 export function createStagedImport(group: TransactionGroup, id: string): StagedImport {
-  const { tables, within } = group;
-  const rowOptions = { ...within, hint: INDEX.importRow };
+  const { tables, queryOptions } = group;
+  const rowOptions = { ...queryOptions, hint: INDEX.importRow };
   async function* readChanges(condition: Document): AsyncGenerator<Document[]> {
     for (let after = 0; ; ) {
       const options = { ...rowOptions, sort: INDEX.importRow, limit: BATCH_SIZE };
@@ -107,12 +107,12 @@ export function createStagedImport(group: TransactionGroup, id: string): StagedI
       const document = await tables.imports.findOne({ import_id: id, kid: { $in: [...kids] } }, rowOptions);
       return document?.kid;
     },
-    async *readOthers() {
+    async *readOtherChanges() {
       for await (const changes of readChanges({ 'change.body': { $exists: true } }))
         yield changes.map(({ body }) => fromBody(JSON.parse(body)));
     },
     putMinions: (tx, puts) => putMinions(group, tx, puts),
-    async movePillars(tx) {
+    async applyPillars(tx) {
       const targets = new Set<string>();
       for await (const changes of readChanges({ 'change.body': { $exists: false } })) {
         await createPillars(group, tx, changes as StagedCreate[], targets);
@@ -120,12 +120,12 @@ export function createStagedImport(group: TransactionGroup, id: string): StagedI
         await flushAppended(group);
       }
     },
-    forget: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, rowOptions)),
+    discard: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, rowOptions)),
   };
 }
 
 async function createPillars(
-  { tables, within, appended }: TransactionGroup,
+  { tables, queryOptions, appended }: TransactionGroup,
   tx: Tx,
   changes: readonly StagedCreate[],
   targets: Set<string>,
@@ -134,15 +134,15 @@ async function createPillars(
   if (records.length === 0) return;
   const { by, atMs, tick } = tx;
   const pids = records.map(({ pid }) => pid);
-  checkPidUnused((await tables.versions.findOne({ pid: { $in: pids } }, within)) !== null);
+  checkPidUnused((await tables.versions.findOne({ pid: { $in: pids } }, queryOptions)) !== null);
   await checkTargets(tx, records, targets);
-  for (const { pillarenv } of records) tx.change(`scope:${pillarenv}`);
+  for (const { pillarenv } of records) tx.markChanged(`scope:${pillarenv}`);
   const writeMetadata = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick };
   const documents = records.map((record) =>
     fromPillar({ ...record, ...writeMetadata }, repackValue(record.value)),
   );
   try {
-    await tables.pillars.insertMany(documents, within);
+    await tables.pillars.insertMany(documents, queryOptions);
   } catch (error) {
     throw getDuplicateKeyFields(error) === undefined ? error : estateChangedError();
   }
@@ -175,7 +175,7 @@ async function checkTargets(
 }
 
 async function updatePillars(
-  { tables, within, appended }: TransactionGroup,
+  { tables, queryOptions, appended }: TransactionGroup,
   tx: Tx,
   changes: readonly StagedUpdate[],
 ): Promise<void> {
@@ -192,9 +192,9 @@ async function updatePillars(
     };
     return { updateOne: { filter: { pid, ...expected }, update: change as object, hint: INDEX.pillarPid } };
   });
-  const { matchedCount } = await tables.pillars.bulkWrite(operations, within);
+  const { matchedCount } = await tables.pillars.bulkWrite(operations, queryOptions);
   if (Number(matchedCount) !== updates.length) throw estateChangedError();
-  const options = { ...within, hint: INDEX.pillarPid };
+  const options = { ...queryOptions, hint: INDEX.pillarPid };
   const documents = await tables.pillars.find({ pid: { $in: [...values.keys()] } }, options).toArray();
   for (const { _id, ...document } of documents) {
     const stored = values.get(document.pid) as StoredValue;
@@ -202,7 +202,7 @@ async function updatePillars(
       ([field]) => !Object.hasOwn(getFieldsToUnset({} as never), field),
     );
     appended.versions.push({ ...Object.fromEntries(rest), ...stored, op: 'update', purged: false } as never);
-    tx.change(`scope:${document.pillarenv}`);
+    tx.markChanged(`scope:${document.pillarenv}`);
   }
 }
 

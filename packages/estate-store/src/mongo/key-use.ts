@@ -111,7 +111,7 @@ export async function swapSealed(
   if (swaps.length === 0) return 0;
   // An earlier write of the same transaction may have appended a version with one of the values.
   await flushAppended(group);
-  const { tables, within: queryOptions } = group;
+  const { tables, queryOptions } = group;
   const before = swaps.map(({ pid, from }) => {
     const { value = null, value_json = null }: Document = packStoredValue(from);
     return [pid, value, value_json];
@@ -140,7 +140,7 @@ export async function swapSealed(
 /** Like every write, this runs in a transaction that updates the clock, so it cannot race with another write. */
 export async function closeKids(group: TransactionGroup, kids: readonly string[]): Promise<void> {
   await flushAppended(group);
-  const { tables, within: queryOptions, clock } = group;
+  const { tables, queryOptions, clock } = group;
   for (const kid of kids.filter((candidate) => !clock.closedKids.includes(candidate))) {
     const sealedFilter = { is_secret: true, kid };
     const document =

@@ -56,7 +56,7 @@ export async function dropOutbox(
   { tick, index }: Parameters<EstateStore['dropOutbox']>[0],
   lease: Parameters<EstateStore['dropOutbox']>[1],
 ): Promise<void> {
-  const { tables, within: queryOptions } = group;
+  const { tables, queryOptions } = group;
   await flushAppended(group);
   const upTo = Long.fromNumber(tick);
   const published = { $or: [{ tick: { $lt: upTo } }, { tick: upTo, index: { $lte: index } }] };

@@ -14,12 +14,12 @@ import type { TransactionGroup } from './transaction.ts';
  * group.
  */
 export function createTransaction(group: TransactionGroup): Transaction {
-  const baseRows = createRows(group.tables, group.within);
+  const baseRows = createRows(group.tables, group.queryOptions);
   const rows: typeof baseRows = {
     ...baseRows,
     // A refused operation would abort the transaction that deletes a minion or a master.
     async delete(table, key) {
-      if (group.rights.toEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
+      if (group.rights.canAccessEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
     },
   };
   const { incarnation } = group.clock;
@@ -29,17 +29,17 @@ export function createTransaction(group: TransactionGroup): Transaction {
     readClosedKids: () => group.clock.closedKids,
     // The clock has already been read, so an estate without reviews needs no extra query.
     readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
-    async makeTick({ by, atMs, events, basis }, run) {
+    async writeTick({ by, atMs, events, basis }, run) {
       if (basis !== undefined) await checkBasis(basis, group.clock, (since) => readClaims(group, since));
       group.tick += 1;
       const { appended, tick } = group;
       const changedKeys = new Set<ChangeKey>();
-      const markChanged: Tx['change'] = (key) => void changedKeys.add(key);
+      const markChanged: Tx['markChanged'] = (key) => void changedKeys.add(key);
       await run({
         tick,
         by,
         atMs,
-        change: markChanged,
+        markChanged,
         rows,
         pillars: createPillarWriter(group, { tick, by, atMs }),
       });
@@ -69,9 +69,12 @@ export function createTransaction(group: TransactionGroup): Transaction {
 }
 
 /** Includes the claims of earlier batches in this transaction, which are not stored yet. */
-async function readClaims({ tables, within, appended }: TransactionGroup, since: number): Promise<string[]> {
+async function readClaims(
+  { tables, queryOptions, appended }: TransactionGroup,
+  since: number,
+): Promise<string[]> {
   const stored = await tables.changes
-    .find({ tick: { $gt: Long.fromNumber(since) } }, { ...within, projection: { claims: 1 } })
+    .find({ tick: { $gt: Long.fromNumber(since) } }, { ...queryOptions, projection: { claims: 1 } })
     .toArray();
   return [...stored, ...appended.changes].flatMap(({ claims }) => claims ?? []);
 }

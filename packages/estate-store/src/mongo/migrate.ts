@@ -22,7 +22,7 @@ const LOCK_POLL_MS = 100;
 
 export type MigrateOptions = {
   /** Allows creating an estate in a database that already holds another program's pillars. Only adoption sets this. */
-  overForeignPillars: boolean;
+  allowForeignPillars: boolean;
   onMigrate?: ((schema: number) => void) | undefined;
 };
 
@@ -40,7 +40,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
   await addCollections(connection.db);
   await addIndexes(connection.db);
   await addHistoryIndexes(connection.db);
-  connection.rights.toEvidence = await addEvidenceCollections(connection.db);
+  connection.rights.canAccessEvidence = await addEvidenceCollections(connection.db);
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
@@ -73,16 +73,20 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
     assertSchemaSupported(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
-  const foreignUse = await findForeignUse(connection, options.overForeignPillars);
+  const foreignUse = await findForeignUse(connection, options.allowForeignPillars);
   if (foreignUse === undefined) return 0;
   throw new ColonnadeError('misconfigured', foreignUse);
 }
 
 /** Invalidates all caches and leases from before a restore. */
-export async function renewIncarnation({ tables, within, clock }: TransactionGroup): Promise<void> {
+export async function renewIncarnation({ tables, queryOptions, clock }: TransactionGroup): Promise<void> {
   const tick = Long.fromNumber(clock.tick + INCARNATION_JUMP);
   const renewed = { incarnation: randomUUID(), tick, changes_floor: tick };
-  await tables.changes.deleteMany({ tick: { $lte: tick } }, within);
-  await tables.leases.updateMany({}, { $set: { expires_at: new Date(0) } }, { ...within, hint: INDEX.id });
-  await tables.meta.updateOne({ _id: 'clock' }, { $set: renewed }, within);
+  await tables.changes.deleteMany({ tick: { $lte: tick } }, queryOptions);
+  await tables.leases.updateMany(
+    {},
+    { $set: { expires_at: new Date(0) } },
+    { ...queryOptions, hint: INDEX.id },
+  );
+  await tables.meta.updateOne({ _id: 'clock' }, { $set: renewed }, queryOptions);
 }

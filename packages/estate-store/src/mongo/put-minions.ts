@@ -14,7 +14,7 @@ import type { TransactionGroup } from './transaction.ts';
  * @throws any error that a change throws
  */
 export async function putMinions(
-  { tables, within }: TransactionGroup,
+  { tables, queryOptions }: TransactionGroup,
   tx: Tx,
   changes: readonly MinionChange[],
 ): Promise<void> {
@@ -30,7 +30,7 @@ export async function putMinions(
   const collections = await tx.rows.getAll('collections', [...memberships]);
   const notAccepted: Document = { _id: { $in: keys }, accepted: false };
   const pendingInventories = await getMongoCollection(tables, 'inventories')
-    .find(notAccepted, { ...within, hint: INDEX.id, projection: { _id: 1 } })
+    .find(notAccepted, { ...queryOptions, hint: INDEX.id, projection: { _id: 1 } })
     .toArray();
   const pending = new Set(pendingInventories.map(({ _id }) => String(_id)));
 
@@ -62,7 +62,7 @@ export async function putMinions(
   const writes = documents.map((replacement) => ({
     replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true },
   }));
-  await getMongoCollection(tables, 'minions').bulkWrite(writes, within);
+  await getMongoCollection(tables, 'minions').bulkWrite(writes, queryOptions);
   if (previousStates.length > 0)
-    await getMongoCollection(tables, 'former').insertMany(previousStates, within);
+    await getMongoCollection(tables, 'former').insertMany(previousStates, queryOptions);
 }

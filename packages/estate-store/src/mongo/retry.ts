@@ -5,5 +5,5 @@ import type { PollOptions } from '@colonnade/service-kit/retry';
  * @param deadlineMs a `performance.now()` time
  */
 export function buildRetryPolicy(deadlineMs: number): PollOptions {
-  return { limitMs: deadlineMs - performance.now(), pause: { firstMs: 2, maxMs: 64, jitter: [0.5, 1.5] } };
+  return { timeoutMs: deadlineMs - performance.now(), pause: { firstMs: 2, maxMs: 64, jitter: [0.5, 1.5] } };
 }

@@ -81,7 +81,7 @@ export function createRows(tables: Tables, queryOptions: object) {
       const rowsByKey = new Map(documents.map((document) => [String(document._id), toRow(table, document)]));
       return new Map(keys.map((key) => [key, rowsByKey.get(key)] as const));
     },
-    async keepKnown(table, keys) {
+    async filterExistingKeys(table, keys) {
       const filter = { _id: { $in: [...keys] } } as Document;
       const options = { ...queryOptions, projection: { _id: 1 } };
       const documents = keys.length === 0 ? [] : await getCollection(table).find(filter, options).toArray();
@@ -231,7 +231,7 @@ export function createRows(tables: Tables, queryOptions: object) {
         hint: INDEX.id,
       });
     },
-    async noteTokenUse(id, atMs) {
+    async recordTokenUse(id, atMs) {
       // A time far ahead came from a wrong date, and is replaced.
       const newer = { $gte: new Date(atMs), $lte: new Date(atMs + CLOCK_JUMP_LIMITS.jumpMs) };
       const change = { $set: { last_used_at: new Date(atMs) } };
@@ -244,9 +244,9 @@ export function createRows(tables: Tables, queryOptions: object) {
      * Filters by value in this process, because the server does not have the canonical text. The server applies all
      * other filters.
      */
-    async search(where, { after, limit, among }) {
+    async search(where, { after, limit, scanLimit }) {
       const orderedOptions = { ...queryOptions, hint: INDEX.pillarPid, sort: INDEX.pillarPid } as const;
-      const sliceEndOptions = { ...orderedOptions, skip: among - 1, limit: 1, projection: { pid: 1 } };
+      const sliceEndOptions = { ...orderedOptions, skip: scanLimit - 1, limit: 1, projection: { pid: 1 } };
       const [sliceEnd] = await tables.pillars.find({ pid: { $gt: after } }, sliceEndOptions).toArray();
       const pid = { $gt: after, ...(sliceEnd && { $lte: sliceEnd.pid }) };
       const documents = await tables.pillars

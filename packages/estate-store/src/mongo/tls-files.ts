@@ -18,7 +18,7 @@ export function readTlsFiles(files: TlsFiles): {
    * Checks the files before each of this client's connections. If a file is unusable, the previous certificates stay in
    * use.
    */
-  follow(client: MongoClient): void;
+  attach(client: MongoClient): void;
 } {
   const lists: TlsMaterial = { ca: [], cert: [], key: [] };
   let lastStamp = readFileStamp(files);
@@ -38,7 +38,7 @@ export function readTlsFiles(files: TlsFiles): {
       ...(files.caFile === undefined ? {} : { ca: lists.ca }),
       ...(files.certificateKeyFile === undefined ? {} : { cert: lists.cert, key: lists.key }),
     },
-    follow(client) {
+    attach(client) {
       // Monitoring connections emit only heartbeat events, so both events are needed.
       client.on('serverHeartbeatStarted', refresh);
       client.on('connectionCreated', refresh);

@@ -33,7 +33,7 @@ export async function openView(connection: Connection, cache: CollectionCache): 
         const entry = await connection.use(() => cache.read(rows, clock));
         // A snapshot can include writes that the majority has yet to confirm.
         const isConfirmed = incarnation === newest.incarnation && tick === newest.tick;
-        return isConfirmed ? cache.keep(entry) : entry.collections;
+        return isConfirmed ? cache.save(entry) : entry.collections;
       },
       pages: (table) =>
         readPages(connection, table, {

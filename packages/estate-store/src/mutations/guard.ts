@@ -23,7 +23,7 @@ type ObservedChanges = {
   collections?: readonly CollectionRecord[];
   inventories: string[];
   /** The tasks whose state changed. They may have been live before the change. */
-  advanced: Set<string>;
+  advancedTasks: Set<string>;
   /** The protections and repositories whose settings change, such as `repository main`. */
   settings: Set<string>;
 };
@@ -48,19 +48,19 @@ export async function writeGuardedTick(
         pass.tick === tick &&
         (only === undefined || routines?.every((routine) => only.includes(routine))),
     );
-  return await transaction.makeTick(header, async (tx) => {
+  return await transaction.writeTick(header, async (tx) => {
     const observed: ObservedChanges = {
       keys: new Set(),
       inventories: [],
-      advanced: new Set(),
+      advancedTasks: new Set(),
       settings: new Set(),
     };
     const markChanged = (key: ChangeKey) => {
       // An inventory counts only if `watch` has found that it is not harmless.
       if (!key.startsWith('inventory:')) observed.keys.add(key);
-      tx.change(key);
+      tx.markChanged(key);
     };
-    await run({ ...tx, change: markChanged, watch: (mutation) => watch(tx, observed, mutation) });
+    await run({ ...tx, markChanged, watch: (mutation) => watch(tx, observed, mutation) });
     const { rows } = tx;
     if (observed.settings.size > 0 || (protections.length > 0 && observed.keys.has('collections')))
       checkProtectedRules(await rows.find('protections'), await rows.find('collections'));
@@ -79,7 +79,7 @@ export async function writeGuardedTick(
         if (!mutation.isHarmless) observed.inventories.push(toMinionKey(mutation.record));
         return;
       case 'task.setState':
-        return void observed.advanced.add(mutation.id);
+        return void observed.advancedTasks.add(mutation.id);
       case 'authority.rotate':
         for (const scope of mutation.scopes) observed.keys.add(`scope:${scope}`);
         return;
@@ -125,7 +125,7 @@ async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<ChangeF
     ([, [before, after]]) => !isDeepStrictEqual(before?.envs, after?.envs) || before?.serve !== after?.serve,
   );
   const isLive = (task: TaskRecord) =>
-    isLiveTask(observed.advanced.has(task.id) ? { ...task, state: 'running' } : task, tx.atMs);
+    isLiveTask(observed.advancedTasks.has(task.id) ? { ...task, state: 'running' } : task, tx.atMs);
   const tasks: TaskRecord[] = [];
   for (const id of new Set([...getIds('task:'), ...getIds('scope:task:')])) {
     const task = await tx.rows.get('tasks', id);

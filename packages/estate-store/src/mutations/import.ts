@@ -43,15 +43,15 @@ export type StagedImport = {
   /** Returns any of these keys that encrypts a staged value, or undefined if none does. */
   findKid(kids: readonly string[]): Awaitable<string | undefined>;
   /** Yields all changes except pillar creations and updates, in order. */
-  readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
+  readOtherChanges(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
   /** Equivalent to applying each change, but with fewer queries. */
   putMinions?(tx: Tx, changes: readonly MinionChange[]): Promise<void>;
   /**
    * Creates and updates the staged pillars in bulk.
    * @throws ColonnadeError if a pillar is no longer as expected
    */
-  movePillars(tx: Tx): Promise<void>;
-  forget(): Awaitable<void>;
+  applyPillars(tx: Tx): Promise<void>;
+  discard(): Awaitable<void>;
 };
 
 /** @throws ColonnadeError bad_request (too many at once) | value_invalid */
@@ -102,15 +102,15 @@ export async function applyImport(
       else for (const change of changes) await applyMutation(tx, change);
     };
     try {
-      for await (const changes of staged.readOthers()) await applyAll(changes);
+      for await (const changes of staged.readOtherChanges()) await applyAll(changes);
       for (let offset = 0; offset < batch.last.length; offset += LIMITS.importStageRows)
         await applyAll(batch.last.slice(offset, offset + LIMITS.importStageRows));
-      await staged.movePillars(tx);
+      await staged.applyPillars(tx);
     } catch (error) {
       throw asImportError(error);
     }
     await saveReason(tx, batch.reason);
-    await staged.forget();
+    await staged.discard();
   });
 }
 

@@ -37,7 +37,7 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
   const { clock, nowMs, outcomes = [], generation, doubted = [] } = evidence;
   const { incarnation, tick } = clock;
   const minions = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
-  const registered = await rows.keepKnown('minions', minions.map(toMinionKey));
+  const registered = await rows.filterExistingKeys('minions', minions.map(toMinionKey));
   const stored = await rows.getAll('minion_states', [...registered]);
   const changed = new Map<string, MinionStateRow>();
   const updateState = (
@@ -72,7 +72,7 @@ async function recordMasters(
   rows: RowStore,
   { clock: { incarnation }, nowMs, masters = [] }: MinionEvidence,
 ) {
-  const registered = await rows.keepKnown(
+  const registered = await rows.filterExistingKeys(
     'masters',
     masters.map(({ id }) => id),
   );

@@ -20,7 +20,7 @@ export async function recordRefusedMinions(
 ): Promise<void> {
   const unregistered = outcomes.filter((outcome) => !registered.has(toMinionKey(outcome)));
   const byMaster = Map.groupBy(unregistered, ({ master }) => master);
-  const masters = await rows.keepKnown('masters', [...byMaster.keys()]);
+  const masters = await rows.filterExistingKeys('masters', [...byMaster.keys()]);
   for (const key of registered) masters.add(splitMinionKey(key).master);
   const stored = await rows.getAll('reports', [...masters].map(refusedMinionsKey));
   const changed = [...masters].flatMap((master) => {

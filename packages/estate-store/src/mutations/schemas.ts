@@ -53,9 +53,9 @@ async function deleteSchema(tx: Tx, schema: SchemaRecord): Promise<void> {
 
 /** @throws ColonnadeError not_found */
 async function markScopeChanged(tx: Tx, { collectionId }: SchemaDraft): Promise<void> {
-  if (collectionId === undefined) return tx.change('scope:base');
+  if (collectionId === undefined) return tx.markChanged('scope:base');
   const collection = await tx.rows.get('collections', collectionId);
   if (collection === undefined)
     throw new ColonnadeError('not_found', 'there is no such collection', missingRecordOptions('collection'));
-  tx.change(`scope:${collectionEnv(collectionId, collection.owner)}`);
+  tx.markChanged(`scope:${collectionEnv(collectionId, collection.owner)}`);
 }

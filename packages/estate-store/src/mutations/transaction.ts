@@ -30,5 +30,5 @@ export type Transaction = {
   readClosedKids(): Awaitable<readonly string[]>;
   readProtections(): Awaitable<readonly ProtectionRecord[]>;
   /** Writes one tick: checks the basis, calls `run`, and stores the changed keys, the claims and the events. */
-  makeTick(header: BatchHeader, run: (tx: Tx) => Promise<void>): Promise<Clock>;
+  writeTick(header: BatchHeader, run: (tx: Tx) => Promise<void>): Promise<Clock>;
 };

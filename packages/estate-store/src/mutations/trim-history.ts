@@ -52,14 +52,14 @@ async function trimPillar(
     (await rows.find('marks', { where: { pid, ...where }, order: 'last', skip, limit: 1 }))[0];
   const newest = await findNewest({});
   if (newest === undefined) return 0;
-  const { upTo, whole } = computeTrimCutoff({
+  const { upTo, removesAll } = computeTrimCutoff({
     newest,
     beyondKeep: keep === undefined ? undefined : (await findNewest({}, keep))?.tick,
     beforeTime:
       beforeMs === undefined ? undefined : (await findNewest({ updatedAtMs: { below: beforeMs } }))?.tick,
   });
   if (upTo === 0) return 0;
-  if (whole) await rows.raiseHistoryFloor({ tick: newest.tick, atMs: newest.updatedAtMs });
+  if (removesAll) await rows.raiseHistoryFloor({ tick: newest.tick, atMs: newest.updatedAtMs });
   const expired = await rows.find('marks', { where: { pid, tick: { upTo } }, limit });
   return expired.length === 0
     ? 0

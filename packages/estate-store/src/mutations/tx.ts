@@ -19,7 +19,7 @@ export type Tx = {
   by: string;
   atMs: number;
   /** Records a change key, which tells readers which cache entries to drop. */
-  change(key: ChangeKey): void;
+  markChanged(key: ChangeKey): void;
 };
 
 /** A mutation ready to apply. Pillar values are in the adapter's stored form, and all other values are text. */
@@ -52,9 +52,11 @@ export type PreviousPillarState = Pick<PillarRecord, 'pillarenv' | 'isSecret' | 
 /** An adapter's write operations on pillars and their versions. Each change gets the batch's tick, user and time. */
 export type PillarWriter = {
   /** Also true for deleted pillars, because their versions remain. */
-  isUsed(pid: string): Awaitable<boolean>;
+  isPidUsed(pid: string): Awaitable<boolean>;
   /** Returns the newest version, even of a deleted pillar. */
-  last(pid: string): Awaitable<Pick<PillarRecord, 'tick' | 'createdBy' | 'createdAtMs'> | undefined>;
+  getLastVersion(
+    pid: string,
+  ): Awaitable<Pick<PillarRecord, 'tick' | 'createdBy' | 'createdAtMs'> | undefined>;
   /**
    * Inserts a pillar and its first version.
    * @throws ColonnadeError already_exists | conflict (pid used before)
@@ -65,7 +67,7 @@ export type PillarWriter = {
    * @returns the previous state, which is safe to check afterward because a refusal rolls back the whole batch
    * @throws ColonnadeError already_exists
    */
-  change(
+  update(
     pid: string,
     change: Partial<Packed<PillarDraft>>,
     op: VersionOp,
@@ -75,7 +77,7 @@ export type PillarWriter = {
   /** Deletes a pillar and its whole history. */
   purge(pid: string): Awaitable<PreviousPillarState | undefined>;
   /** Erases the values of either the plain versions and outlines, or all versions except the current one. */
-  empty(pid: string, selection: 'plain' | 'earlier'): Awaitable<void>;
+  eraseValues(pid: string, selection: 'plain' | 'earlier'): Awaitable<void>;
   /** Whether a scope changed after a tick, or undefined if that is no longer known. */
   hasChanged(pillarenv: string, since: number): Awaitable<boolean | undefined>;
 };

@@ -21,7 +21,7 @@ export function createCollectionCache() {
       ? cached
       : undefined;
   return {
-    recall: lookUp,
+    lookUp,
     /** @param rows a snapshot at `clock` */
     async read(rows: RowStore, clock: ClockState): Promise<Entry> {
       const [previous, current] = [cached, lookUp(clock)];
@@ -38,7 +38,7 @@ export function createCollectionCache() {
       return { collections, from: clock.tick, clock };
     },
     /** Call this only if the entry's tick cannot be rolled back, because that tick would then be used again. */
-    keep(entry: Entry): Entry['collections'] {
+    save(entry: Entry): Entry['collections'] {
       if (cached?.clock.incarnation !== entry.clock.incarnation || cached.clock.tick < entry.clock.tick)
         cached = entry;
       return entry.collections;

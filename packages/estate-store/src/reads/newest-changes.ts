@@ -49,13 +49,13 @@ async function findDepartures(
     });
     const outside = relocations.filter(({ pillarenv }) => !scopes.includes(pillarenv));
     const everInScope = new Set(
-      await rows.keepStood(
+      await rows.filterEverInScopes(
         outside.map(({ pid }) => pid),
         scopes,
       ),
     );
     for (const mark of outside.filter(({ pid }) => everInScope.has(pid))) {
-      const [before] = await rows.findEnds([mark.pid], 'last', mark.tick - 1);
+      const [before] = await rows.findBoundaryVersions([mark.pid], 'last', mark.tick - 1);
       if (before !== undefined && scopes.includes(before.pillarenv)) departures.push(mark);
       if (departures.length === query.limit) return departures;
     }

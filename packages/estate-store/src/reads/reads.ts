@@ -73,7 +73,7 @@ export function createReads(
       }),
     listDeleted: (filter, page) => readInSnapshot((rows) => listDeleted(rows, filter, page)),
     listNewestChanges: (scopes, query) => read((rows) => listNewestChanges(rows, scopes, query)),
-    keepOutlined: (pids) => read((rows) => rows.keepOutlined(pids)),
+    filterEverOutlined: (pids) => read((rows) => rows.filterEverOutlined(pids)),
     listScopePids: (scope, since) => readInSnapshot((rows) => listScopePids(rows, scope, since)),
     readScopePage: (scope, query) =>
       readInSnapshot((rows, clock) => readScopePage(rows, clock, scope, query)),
@@ -85,7 +85,7 @@ export function createReads(
     wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedKey(tick) })),
     getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
-    findIdempotent: (scope) =>
+    findSavedResponse: (scope) =>
       read(async (rows) => {
         const saved = await rows.get('answers', scope);
         if (saved === undefined || saved.expiresAtMs <= Date.now()) return undefined;
@@ -133,7 +133,7 @@ async function searchPillars(
   // Scopes are indexed. MongoDB cannot match values, so a value search scans slice by slice.
   if (pillarenvs !== undefined && value === undefined)
     return await readPage(rows, 'pillars', where, { after, limit });
-  const result = await rows.search(where, { after, limit, among: SEARCH_SLICE_SIZE });
+  const result = await rows.search(where, { after, limit, scanLimit: SEARCH_SLICE_SIZE });
   const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
   const matches = [...result.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
   return { rows: matches, next: matches.length === limit ? matches.at(-1)?.pid : result.last };
@@ -145,7 +145,7 @@ async function searchOutlines(rows: RowStore, where: Where, substring: string, a
   const result = await rows.search(outlineFilter, {
     after,
     limit: SEARCH_SLICE_SIZE,
-    among: SEARCH_SLICE_SIZE,
+    scanLimit: SEARCH_SLICE_SIZE,
   });
   return result.rows.filter(({ value }) => {
     const outline = readOutline(value);

@@ -41,7 +41,7 @@ export function createRecordReads(read: ReadRunner) {
     listMinions: ({ search, ...filter }: MinionFilter, pageRequest: PageRequest) =>
       listPage('minions', { ...filter, id: { like: search } }, pageRequest),
     /** The minion states that were superseded after a tick, oldest first for each minion. This scans their history. */
-    listFormerMinions: (since: number) =>
+    listPreviousMinionStates: (since: number) =>
       read(async (rows): Promise<MinionRecord[]> => {
         // ";" sorts right after the ":" that ends the name of the table.
         const where = { id: { above: 'minions:', below: 'minions;' }, tick: { above: since } };
@@ -59,7 +59,7 @@ export function createRecordReads(read: ReadRunner) {
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.
      */
-    countPillarsNamed: (prefix: string) =>
+    countPillarsWithPrefix: (prefix: string) =>
       read((rows) =>
         rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, MAX_COUNT),
       ),
@@ -96,7 +96,7 @@ export function createRecordReads(read: ReadRunner) {
         return toPage(await rows.find('proposals', query), limit, ({ id }) => id);
       }),
     /** The changes that an open proposal would write. */
-    getProposed: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
+    getProposalContent: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
   };
 }
 

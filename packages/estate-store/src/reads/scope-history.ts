@@ -14,12 +14,12 @@ export async function readScopePage(
   query: ScopePageQuery,
 ): Promise<ScopePage> {
   const { pids, next } = await findPids(rows, pillarenv, query);
-  const newest = await rows.findEnds(pids, 'last');
+  const newest = await rows.findBoundaryVersions(pids, 'last');
   const changed = newest.filter(({ op }) => op !== 'create');
   const later = changed.filter((mark) => mark.tick > query.at);
   const versions = [
-    ...(await rows.findEnds(changed.map(getPid), 'first')),
-    ...(await rows.findEnds(later.map(getPid), 'last', query.at)),
+    ...(await rows.findBoundaryVersions(changed.map(getPid), 'first')),
+    ...(await rows.findBoundaryVersions(later.map(getPid), 'last', query.at)),
     ...newest,
   ];
   const byPid = Map.groupBy(versions, getPid);
@@ -34,15 +34,15 @@ async function findPids(
   pillarenv: string,
   { pids: selectedPids, after = '', limit }: ScopePageQuery,
 ) {
-  if (selectedPids === undefined) return await rows.findStood(pillarenv, after, limit);
+  if (selectedPids === undefined) return await rows.findPidsEverInScope(pillarenv, after, limit);
   const remainingPids = [...new Set(selectedPids)].filter((pid) => pid > after);
-  const pids = (await rows.keepStood(remainingPids, [pillarenv])).sort();
+  const pids = (await rows.filterEverInScopes(remainingPids, [pillarenv])).sort();
   return { pids: pids.slice(0, limit), next: pids.length > limit ? pids[limit - 1] : undefined };
 }
 
 export async function listScopePids(rows: RowStore, pillarenv: string, since: number): Promise<string[]> {
   const changed = await findChanges(rows, pillarenv, 'tick', since);
-  return [...new Set([...(await rows.findStanding(pillarenv)), ...changed.map(getPid)])].sort();
+  return [...new Set([...(await rows.findPidsInScope(pillarenv)), ...changed.map(getPid)])].sort();
 }
 
 export async function findScopeChange(
@@ -60,11 +60,11 @@ export async function findScopeChange(
 
 /** Finds each pillar's first later version in the scope, and its first later move if it was ever there. */
 async function findChanges(rows: RowStore, pillarenv: string, field: 'tick' | 'updatedAtMs', above: number) {
-  const changes = await rows.findLater([pillarenv], field, above);
-  const relocated = await rows.findLater('relocations', field, above);
+  const changes = await rows.findFirstVersionsAfter([pillarenv], field, above);
+  const relocated = await rows.findFirstVersionsAfter('relocations', field, above);
   while (relocated.length > 0) {
     const chunk = relocated.splice(-PID_BATCH_SIZE);
-    const everInScope = new Set(await rows.keepStood(chunk.map(getPid), [pillarenv]));
+    const everInScope = new Set(await rows.filterEverInScopes(chunk.map(getPid), [pillarenv]));
     changes.push(...chunk.filter(({ pid }) => everInScope.has(pid)));
   }
   return changes;

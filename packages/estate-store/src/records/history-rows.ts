@@ -23,24 +23,32 @@ export type HistoryRows = {
   /** With `sinceMs`, this sorts all versions of that period, because a wrong date can put times out of order. */
   findNewest(source: VersionSource, query: NewestVersionsQuery): Awaitable<VersionMetadata[]>;
   /** Returns the first version of each pillar after a tick or a time. */
-  findLater(source: VersionSource, field: 'tick' | 'updatedAtMs', above: number): Awaitable<VersionKey[]>;
+  findFirstVersionsAfter(
+    source: VersionSource,
+    field: 'tick' | 'updatedAtMs',
+    above: number,
+  ): Awaitable<VersionKey[]>;
   /** Returns the first or last version of each pillar, ignoring those after `upTo`. */
-  findEnds(pids: readonly string[], order: 'first' | 'last', upTo?: number): Awaitable<VersionMetadata[]>;
+  findBoundaryVersions(
+    pids: readonly string[],
+    order: 'first' | 'last',
+    upTo?: number,
+  ): Awaitable<VersionMetadata[]>;
   /** Returns the pid of each deletion, in order. */
   findDeletions(query: { name: string | undefined; after: string; limit: number }): Awaitable<string[]>;
   /** Returns the pillars that are in a scope now. */
-  findStanding(pillarenv: string): Awaitable<string[]>;
+  findPidsInScope(pillarenv: string): Awaitable<string[]>;
   /**
    * Finds the pillars that were ever in a scope, in pid order.
    * @returns the pids, and as `next` the last one if there may be more
    */
-  findStood(
+  findPidsEverInScope(
     pillarenv: string,
     after: string,
     limit: number,
   ): Awaitable<{ pids: string[]; next: string | undefined }>;
   /** Returns those of the pillars that were ever in one of the scopes. */
-  keepStood(pids: readonly string[], pillarenvs: readonly string[]): Awaitable<string[]>;
+  filterEverInScopes(pids: readonly string[], pillarenvs: readonly string[]): Awaitable<string[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote. */
-  keepOutlined(pids: readonly string[]): Awaitable<string[]>;
+  filterEverOutlined(pids: readonly string[]): Awaitable<string[]>;
 };

@@ -38,7 +38,7 @@ export type RowStore = HistoryRows & {
     keys: readonly string[],
   ): Awaitable<Map<string, RowByTable[T] | undefined>>;
   /** Returns the keys that have a record, without reading the records. */
-  keepKnown(table: 'minions' | 'masters', keys: readonly string[]): Awaitable<Set<string>>;
+  filterExistingKeys(table: 'minions' | 'masters', keys: readonly string[]): Awaitable<Set<string>>;
   /** The tick of a record, without reading the rest of it. */
   getTick(table: RecordTable | 'pillars', key: string): Awaitable<{ tick: number } | undefined>;
   find<T extends Table>(table: T, query?: RowQuery): Awaitable<readonly RowByTable[T][]>;
@@ -79,14 +79,14 @@ export type RowStore = HistoryRows & {
   readHistoryFloor(): Awaitable<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Awaitable<void>;
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */
-  noteTokenUse(id: string, atMs: number): Awaitable<void>;
+  recordTokenUse(id: string, atMs: number): Awaitable<void>;
   /**
-   * Scans the next `among` pillars after the given pid, and returns at most `limit` matches. `last` is the last pillar
+   * Scans the next `scanLimit` pillars after the given pid, and returns at most `limit` matches. `last` is the last pillar
    * scanned.
    */
   search(
     where: Where,
-    page: { after: string; limit: number; among: number },
+    page: { after: string; limit: number; scanLimit: number },
   ): Awaitable<{ rows: PillarRecord[]; last: string | undefined }>;
 };
 

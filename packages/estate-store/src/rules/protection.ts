@@ -93,7 +93,7 @@ type Reach = {
   /** The collections that the individually affected minions belong to. */
   memberships: Set<string>;
   /** The users whose saved defaults change. */
-  defaultsOf: Set<string>;
+  defaultsOwners: Set<string>;
 };
 
 export const KEY_BATCH_SIZE = 500;
@@ -146,7 +146,7 @@ async function isProtectionReached(
   const masters = [...reach.masters];
   if (reach.isEverybody) return true;
   // A trusted user's defaults end up in tasks that nobody reviews.
-  if (listTrustedUsers(protection, 'tasks').some((name) => reach.defaultsOf.has(name))) return true;
+  if (listTrustedUsers(protection, 'tasks').some((name) => reach.defaultsOwners.has(name))) return true;
   if (rootId === undefined) {
     if (reach.hasMinion || reach.collections.size > 0) return true;
     return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
@@ -171,7 +171,7 @@ async function findReaches(
     addMinions(after === undefined ? deletions : isRuleBased ? inventories : reviewed, [before, after]);
   }
   const scopes = [...footprint.scopes];
-  for (const env of scopes.map(parseEnv)) if (env.kind === 'task_tpl') tasks.defaultsOf.add(env.userSub);
+  for (const env of scopes.map(parseEnv)) if (env.kind === 'task_tpl') tasks.defaultsOwners.add(env.userSub);
   const owners = await addScopes(reviewed, scopes, fleet);
   for (const key of owners) {
     const [before, after] = footprint.minions.get(key) ?? [];
@@ -193,7 +193,7 @@ async function findReaches(
 
 function createReach(masters: readonly string[] = []): Reach {
   const sets = { masters: new Set(masters), collections: new Set<string>(), memberships: new Set<string>() };
-  return { isEverybody: false, hasMinion: false, defaultsOf: new Set(), ...sets };
+  return { isEverybody: false, hasMinion: false, defaultsOwners: new Set(), ...sets };
 }
 
 function addCollections(reach: Reach, snapshots: BeforeAndAfter<readonly Collection[]>): void {

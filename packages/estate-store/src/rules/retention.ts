@@ -21,15 +21,15 @@ export type RetentionBounds = {
 
 /**
  * Returns the tick up to which versions are removed. The newest version is kept unless it is a deletion that is old
- * enough. In that case `whole` is true, and the pillar's entire history is removed.
+ * enough. In that case `removesAll` is true, and the pillar's entire history is removed.
  */
 export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: RetentionBounds): {
   upTo: number;
-  whole: boolean;
+  removesAll: boolean;
 } {
-  if (newest.op === 'delete' && beforeTime === newest.tick) return { upTo: newest.tick, whole: true };
+  if (newest.op === 'delete' && beforeTime === newest.tick) return { upTo: newest.tick, removesAll: true };
   const upTo = Math.max(beyondKeep ?? 0, beforeTime === undefined ? 0 : beforeTime - 1);
-  return { upTo: Math.min(upTo, newest.tick - 1), whole: false };
+  return { upTo: Math.min(upTo, newest.tick - 1), removesAll: false };
 }
 
 /** @throws ColonnadeError bad_request */

@@ -10,7 +10,7 @@ export type Db = {
   get<T>(sql: string, ...params: SQLInputValue[]): T | undefined;
   all<T>(sql: string, ...params: SQLInputValue[]): T[];
   /** Returns the rows as arrays, which takes half the time of `all`. */
-  lists(sql: string, ...params: SQLInputValue[]): unknown[][];
+  allAsArrays(sql: string, ...params: SQLInputValue[]): unknown[][];
   /** Returns the number of rows changed. */
   run(sql: string, ...params: SQLInputValue[]): number;
   /** Runs statements that take no parameters and return no rows. */
@@ -48,7 +48,7 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
   const db: Db = {
     get: <T>(sql: string, ...params: SQLInputValue[]) => prepare(sql).get(...params) as T | undefined,
     all: <T>(sql: string, ...params: SQLInputValue[]) => prepare(sql).all(...params) as T[],
-    lists: (sql, ...params) => prepare(sql, arrayStatements).all(...params) as unknown as unknown[][],
+    allAsArrays: (sql, ...params) => prepare(sql, arrayStatements).all(...params) as unknown as unknown[][],
     run: (sql, ...params) => Number(prepare(sql).run(...params).changes),
     exec: (sql) => raw.exec(sql),
     get inTransaction() {

@@ -17,7 +17,8 @@ function buildSourceClause(
 }
 
 export function createHistoryRows(db: Db): HistoryRows {
-  const readPids = (sql: string, ...params: SQLInputValue[]) => db.lists(sql, ...params).flat() as string[];
+  const readPids = (sql: string, ...params: SQLInputValue[]) =>
+    db.allAsArrays(sql, ...params).flat() as string[];
   const filterPids = (pids: readonly string[], filter: string, ...params: SQLInputValue[]) =>
     readPids(
       `SELECT named.value FROM json_each(?) named
@@ -35,16 +36,16 @@ export function createHistoryRows(db: Db): HistoryRows {
       const conditions = [filter, ...buildConditions('marks', where, params), '(tick != ? OR pid > ?)'];
       const sql = `${TABLE_SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
       return db
-        .lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit)
+        .allAsArrays(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit)
         .map((columns) => toRow('marks', columns));
     },
-    findLater(source, field, above) {
+    findFirstVersionsAfter(source, field, above) {
       const params: SQLInputValue[] = [];
       const filter = `${buildSourceClause(source, field === 'tick' ? 'tick' : 'time', params)} AND ${snakeCase(field)} > ?`;
       const sql = `SELECT pid, min(tick) AS tick FROM pillar_versions ${filter} GROUP BY pid`;
       return db.all<VersionKey>(sql, ...params, above);
     },
-    findEnds: (pids, order, upTo) =>
+    findBoundaryVersions: (pids, order, upTo) =>
       pids.flatMap((pid) => findRows(db, 'marks', { where: { pid, tick: { upTo } }, order, limit: 1 })),
     findDeletions: ({ name = null, after, limit }) =>
       readPids(
@@ -52,8 +53,8 @@ export function createHistoryRows(db: Db): HistoryRows {
          WHERE op = 'delete' AND pid > ? AND name = ifnull(?, name) ORDER BY pid LIMIT +?`,
         ...[after, name, limit],
       ),
-    findStanding: (pillarenv) => readPids('SELECT pid FROM pillars WHERE pillarenv = +?', pillarenv),
-    findStood(pillarenv, after, limit) {
+    findPidsInScope: (pillarenv) => readPids('SELECT pid FROM pillars WHERE pillarenv = +?', pillarenv),
+    findPidsEverInScope(pillarenv, after, limit) {
       // DISTINCT would visit every version, so jump from one pillar to the next.
       const sql = 'SELECT pid FROM pillar_versions WHERE pillarenv = +? AND pid > +? ORDER BY pid LIMIT 1';
       const pids: string[] = [];
@@ -64,12 +65,12 @@ export function createHistoryRows(db: Db): HistoryRows {
       }
       return { pids, next: pids[limit - 1] };
     },
-    keepStood: (pids, pillarenvs) =>
+    filterEverInScopes: (pids, pillarenvs) =>
       filterPids(
         pids,
         `INDEXED BY pillar_versions_by_env WHERE pillarenv ${IN_JSON_LIST}`,
         JSON.stringify(pillarenvs),
       ),
-    keepOutlined: (pids) => filterPids(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
+    filterEverOutlined: (pids) => filterPids(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
   };
 }

@@ -12,7 +12,7 @@ export function watchEstateFile(path: string, writeBack: () => Promise<void>): N
   let rescuedInode: number | undefined;
   return {
     path,
-    findFault() {
+    findProblem() {
       if (!existsSync(path)) return 'is missing';
       const { ino } = statSync(path);
       if (ino !== openedInode) return ino === rescuedInode ? undefined : 'was replaced by another file';

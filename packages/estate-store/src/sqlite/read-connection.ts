@@ -25,7 +25,7 @@ export type ReadConnection = {
    * result.
    * @param key a cache key that uniquely identifies what is read
    */
-  readKept<T>(key: string, run: (rows: SqliteRows) => T): Promise<T>;
+  readCached<T>(key: string, run: (rows: SqliteRows) => T): Promise<T>;
   close(): void;
 };
 
@@ -80,9 +80,9 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
     });
   return {
     read,
-    readKept: (key, run) =>
+    readCached: (key, run) =>
       inSession((activeSession) =>
-        cache.find(activeSession.db, key, () => {
+        cache.getOrRead(activeSession.db, key, () => {
           activeSession.clock ??= begin(activeSession);
           return run(activeSession.rows);
         }),
@@ -110,7 +110,7 @@ function createCache() {
   const entries = new Map<string, unknown>();
   return {
     clear: () => entries.clear(),
-    find<T>(db: Db, key: string, read: () => T): T {
+    getOrRead<T>(db: Db, key: string, read: () => T): T {
       // data_version changes whenever another connection commits, and this connection never writes. Read it before the
       // rows.
       const currentVersion = db.get<{ data_version: number }>('PRAGMA data_version')?.data_version;

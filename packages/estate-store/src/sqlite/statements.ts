@@ -70,7 +70,7 @@ export const TABLE_SQL = objectFromKeys(ALL_TABLES, (table) => {
   const insert = `INSERT INTO ${name} (${names}) VALUES (${names.map(() => '?')})`;
   return {
     name,
-    isKey: keyClause,
+    keyClause,
     own: storedFields,
     insert,
     key: key.join(', '),
@@ -174,5 +174,5 @@ export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): Ro
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
   const sql = `${select} ${index} ${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
-  return db.lists(sql, ...params, limit, skip).map((values) => toRow(table, values));
+  return db.allAsArrays(sql, ...params, limit, skip).map((values) => toRow(table, values));
 }

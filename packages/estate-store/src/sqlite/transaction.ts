@@ -23,20 +23,13 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
     readClock: () => ({ ...requireClock(db.get<Clock>('SELECT incarnation, tick FROM meta')) }),
     readClosedKids: () => readClosedKids(db),
     readProtections: () => rows.find('protections'),
-    async makeTick({ by, atMs, events, basis }, run) {
+    async writeTick({ by, atMs, events, basis }, run) {
       const clock = requireClock(db.get<ClockState & ClaimMarks>(NEXT_TICK));
       const { incarnation, tick } = clock;
       if (basis !== undefined) await checkBasis(basis, clock, (since) => readClaims(db, since));
       const changedKeys = new Set<ChangeKey>();
-      const markChanged: Tx['change'] = (key) => void changedKeys.add(key);
-      await run({
-        tick,
-        by,
-        atMs,
-        change: markChanged,
-        rows,
-        pillars: createPillarWriter(db, { tick, by, atMs }),
-      });
+      const markChanged: Tx['markChanged'] = (key) => void changedKeys.add(key);
+      await run({ tick, by, atMs, markChanged, rows, pillars: createPillarWriter(db, { tick, by, atMs }) });
       for (const key of changedKeys) db.run('INSERT INTO changes VALUES (?, ?)', tick, key);
       for (const [index, { type, subject, data }] of events.entries()) {
         db.run('INSERT INTO outbox VALUES (?, ?, ?, ?, ?, ?)', tick, index, atMs, type, subject, data);

@@ -27,7 +27,7 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
     ...createPickReads(async (run) => withStoreErrors(() => run(rows))),
     clock: { incarnation, tick },
     listCollections: () =>
-      cache.read(rows, clock).then(cache.keep, (error: unknown) => {
+      cache.read(rows, clock).then(cache.save, (error: unknown) => {
         throw toStoreError(error);
       }),
     async *pages<K extends keyof ViewRows>(table: K) {

@@ -5,7 +5,7 @@ import { startWriterThread, type WriterThread } from './writer-thread.ts';
 /** The caller's side of the writer. */
 export type WriterClient = {
   /** Resolves after the commit. Rejects with `unavailable` if the writer stopped before it could answer. */
-  ask<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
+  send<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
   /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
 };
@@ -29,11 +29,11 @@ export async function startWriter(options: WriterOptions): Promise<WriterClient>
     }
   };
   return {
-    async ask(kind, request) {
+    async send(kind, request) {
       if (isClosed) throw new ColonnadeError('unavailable', 'the estate store is closed');
-      if (!thread.hasEnded) return thread.ask(kind, request);
+      if (!thread.hasEnded) return thread.send(kind, request);
       restarting ??= restart();
-      return (await restarting).ask(kind, request);
+      return (await restarting).send(kind, request);
     },
     async close() {
       isClosed = true;

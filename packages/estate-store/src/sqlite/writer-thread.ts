@@ -12,7 +12,7 @@ import type {
 
 /** The worker thread that owns the write connection. */
 export type WriterThread = {
-  ask<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
+  send<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
   /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
   readonly hasEnded: boolean;
@@ -60,7 +60,7 @@ export async function startWriterThread(options: WriterOptions): Promise<WriterT
   }
   const post = (request: WriterRequest) => worker.postMessage(request);
   return {
-    async ask(kind, ask) {
+    async send(kind, ask) {
       if (stopError !== undefined) throw stopError;
       if (pendingJobs.size >= MAX_QUEUED_JOBS) {
         throw new ColonnadeError('overloaded', 'too many writes are waiting for the estate store');

@@ -37,7 +37,7 @@ export function testIdempotency(create: h.CreateHarness): void {
       });
       assert.deepEqual(await h.dump(store), before);
       const saved = { fingerprint: 'f1', response: buildDraft().response, tick: first.clock.tick };
-      assert.deepEqual(await store.findIdempotent(buildDraft().scope), saved);
+      assert.deepEqual(await store.findSavedResponse(buildDraft().scope), saved);
     });
   });
 
@@ -51,7 +51,7 @@ export function testIdempotency(create: h.CreateHarness): void {
       );
       assert.deepEqual(await h.dump(store), before);
       await store.write(buildBatch('p2', buildDraft({ scope: 'bob POST /pillars k1', fingerprint: 'f2' })));
-      assert.equal(await store.findIdempotent('nobody'), undefined);
+      assert.equal(await store.findSavedResponse('nobody'), undefined);
     });
   });
 
@@ -60,13 +60,13 @@ export function testIdempotency(create: h.CreateHarness): void {
       const longLived = buildDraft({ scope: 'bob POST /pillars k1' });
       await store.write(buildBatch('p0', longLived));
       await store.write(buildBatch('p1', buildDraft({ expiresAtMs: Date.now() + 200 })));
-      assert.notEqual(await store.findIdempotent(longLived.scope), undefined);
+      assert.notEqual(await store.findSavedResponse(longLived.scope), undefined);
       await h.waitFor(async () =>
-        (await store.findIdempotent(buildDraft().scope)) === undefined ? true : undefined,
+        (await store.findSavedResponse(buildDraft().scope)) === undefined ? true : undefined,
       );
       const fresh = await store.write(buildBatch('p2', buildDraft({ fingerprint: 'f2' })));
       assert.equal(fresh.replayed, false);
-      assert.equal((await store.findIdempotent(buildDraft().scope))?.fingerprint, 'f2');
+      assert.equal((await store.findSavedResponse(buildDraft().scope))?.fingerprint, 'f2');
     });
   });
 

@@ -256,11 +256,11 @@ export function testFleet(create: h.CreateHarness): void {
       const tick = await h.writeTick(store, h.putToken('t1'));
       const readLastUse = async () => (await store.getToken('t1'))?.lastUsedAtMs;
       assert.equal(await readLastUse(), undefined);
-      await store.noteTokenUse('t1', h.NOW_MS + 400 * 86_400_000);
-      await store.noteTokenUse('t1', h.NOW_MS + 5);
-      await store.noteTokenUse('t1', h.NOW_MS + 3);
+      await store.recordTokenUse('t1', h.NOW_MS + 400 * 86_400_000);
+      await store.recordTokenUse('t1', h.NOW_MS + 5);
+      await store.recordTokenUse('t1', h.NOW_MS + 3);
       assert.equal(await readLastUse(), h.NOW_MS + 5);
-      await store.noteTokenUse('gone', h.NOW_MS);
+      await store.recordTokenUse('gone', h.NOW_MS);
       assert.equal((await store.listTokens()).length, 1);
       const { clock } = await h.takeSnapshot(store);
       assert.deepEqual([clock.tick, (await store.getToken('t1'))?.tick], [tick, tick]);

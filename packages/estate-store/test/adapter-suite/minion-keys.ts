@@ -20,9 +20,13 @@ async function prepare(store: EstateStore) {
     ...minions.map(({ master, id }) => h.putMinion(master, id)),
   );
   const { clock } = await h.takeSnapshot(store);
-  await store.noteMinions({ clock, nowMs: 1, status: { master: 'm2', host: 'x', keys: buildKeyPage(IDS) } });
+  await store.recordMinionEvidence({
+    clock,
+    nowMs: 1,
+    status: { master: 'm2', host: 'x', keys: buildKeyPage(IDS) },
+  });
   const report = async (host: string, keys: KeyPage, nowMs = h.NOW_MS) => {
-    await store.noteMinions({ clock, nowMs, status: { master: 'm1', host, keys } });
+    await store.recordMinionEvidence({ clock, nowMs, status: { master: 'm1', host, keys } });
     const rows = await store.getMinionStates(clock.incarnation, minions);
     return rows.flatMap((row) => (row?.goneAtMs === undefined ? [] : row.id));
   };
@@ -67,7 +71,7 @@ export function testMinionKeys(create: h.CreateHarness): void {
         reason: 'no',
       } as const;
       const outcomes = ['new', 'ssh'].map((id) => ({ ...failure, id }));
-      const refuse = () => store.noteMinions({ clock, nowMs: h.NOW_MS, outcomes });
+      const refuse = () => store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, outcomes });
       const read = async () => (await store.getRefusedMinions(incarnation, 'm1')).map(({ id }) => id);
       await refuse();
       for (const host of ['x', 'y']) await report(host, buildKeyPage(['a', 'new']));
@@ -88,7 +92,7 @@ export function testMinionKeys(create: h.CreateHarness): void {
       await report('x', buildKeyPage(['a', 'b', 'ｚ']));
       assert.deepEqual(await report('x', buildKeyPage(['a', 'b'])), []);
       const silence = { master: 'm1', silentBeforeMs: 2, forgetBeforeMs: 2 };
-      await store.noteMinions({ clock, nowMs: h.NOW_MS, silence });
+      await store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, silence });
       assert.deepEqual(await report('x', buildKeyPage(['a', 'b'])), []);
       assert.deepEqual(await report('x', buildKeyPage(['a'])), ['b']);
 

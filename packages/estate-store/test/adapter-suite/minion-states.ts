@@ -28,21 +28,21 @@ const compiledEvidence = (
   generation: { id, verdicts: [{ ...WEB, compiled: { digest, clock }, is_rejected: false, ...overrides }] },
 });
 
-/** Registers `WEB`. `note` stores some evidence, and returns the minion's state. */
+/** Registers `WEB`. `recordEvidence` stores some evidence, and returns the minion's state. */
 async function prepare(store: EstateStore) {
   await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web'));
   const { clock } = await h.takeSnapshot(store);
   const recordEvidence = async (evidence: Partial<MinionEvidence>) => {
-    await store.noteMinions({ clock, nowMs: NOW_MS + 100, ...evidence });
+    await store.recordMinionEvidence({ clock, nowMs: NOW_MS + 100, ...evidence });
     return (await store.getMinionStates(clock.incarnation, [WEB]))[0]?.state;
   };
-  return { clock, incarnation: clock.incarnation, note: recordEvidence };
+  return { clock, incarnation: clock.incarnation, recordEvidence };
 }
 
 export function testMinionStates(create: h.CreateHarness): void {
   test("a minion's state follows its requests and generations, and the clock stays", async () => {
     await h.withStore(create, async (store) => {
-      const { clock, incarnation, note: recordEvidence } = await prepare(store);
+      const { clock, incarnation, recordEvidence } = await prepare(store);
       assert.equal(await recordEvidence(compiledEvidence('g1', 'a', 1)), 'unknown');
       assert.equal(await recordEvidence({ outcomes: [servedOutcome(1, 1)] }), 'current');
       assert.equal(await recordEvidence(compiledEvidence('g2', 'a', 5)), 'current');
@@ -72,7 +72,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test('only a write that can reach a minion makes it fall behind, whichever report comes first', async () => {
     await h.withStore(create, async (store) => {
-      const { clock, note: recordEvidence } = await prepare(store);
+      const { clock, recordEvidence } = await prepare(store);
       const register = (prefix: string, count: number) =>
         h.writeTick(store, ...Array.from({ length: count }, (_, index) => h.putMinion('m1', prefix + index)));
       await recordEvidence({ outcomes: [servedOutcome(1, clock.tick)] });
@@ -92,7 +92,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test('the newest failures of unregistered minions are kept until they register or succeed', async () => {
     await h.withStore(create, async (store) => {
-      const { incarnation, note: recordEvidence } = await prepare(store);
+      const { incarnation, recordEvidence } = await prepare(store);
       const read = (master = 'm1') => store.getRefusedMinions(incarnation, master);
       const unregistered = Array.from({ length: 30 }, (_, index) => ({
         ...failedOutcome(index),
@@ -118,7 +118,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test("notes about a master's tokens last only as long as it lists them", async () => {
     await h.withStore(create, async (store) => {
-      const { clock, incarnation, note: recordEvidence } = await prepare(store);
+      const { clock, incarnation, recordEvidence } = await prepare(store);
       const setTokenIds = (expect: number, tokenIds: string[]) =>
         h.writeTick(store, {
           kind: 'master.put',
@@ -141,7 +141,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test('a minion that is served from generations is compared by their IDs', async () => {
     await h.withStore(create, async (store) => {
-      const { note: recordEvidence } = await prepare(store);
+      const { recordEvidence } = await prepare(store);
       await recordEvidence(compiledEvidence('g1', 'a', 1, { accepted: 'g1' }));
       assert.equal(await recordEvidence({ outcomes: [servedOutcome(1, 9, 'g1')] }), 'current');
       assert.equal(
@@ -156,7 +156,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test('evidence is kept only for registered minions and masters, and only for one incarnation', async () => {
     await h.withStore(create, async (store) => {
-      const { clock, incarnation, note: recordEvidence } = await prepare(store);
+      const { clock, incarnation, recordEvidence } = await prepare(store);
       const masters = [{ id: 'm1', servedAtMs: NOW_MS }, { id: 'other' }];
       const readServed = async (targetIncarnation = incarnation) =>
         (await store.getMasterReports(targetIncarnation, ['m1', 'other'])).map(
@@ -189,7 +189,7 @@ export function testMinionStates(create: h.CreateHarness): void {
 
   test('after a lost report, only a generation of all minions counts as reported', async () => {
     await h.withStore(create, async (store) => {
-      const { incarnation, note: recordEvidence } = await prepare(store);
+      const { incarnation, recordEvidence } = await prepare(store);
       const endGeneration = async (id: string, follows?: string) => {
         await recordEvidence({ generation: { id, verdicts: [], end: { follows } } });
         return await store.getReportedGeneration(incarnation);

@@ -35,7 +35,7 @@ export function testOutlines(create: h.CreateHarness): void {
       await h.writeTick(store, h.updatePillar('p1', 1n), h.deletePillar('p2'), toSecret('p3', outline(3n)));
       assert.deepEqual(await listPids(), ['p3']);
       assert.deepEqual(toPids(await store.pickPillars({ pillarenv: ['base'], hasOutline: true })), ['p3']);
-      assert.deepEqual((await store.keepOutlined(['p1', 'p2', 'p4', 'p5'])).toSorted(), ['p1', 'p2']);
+      assert.deepEqual((await store.filterEverOutlined(['p1', 'p2', 'p4', 'p5'])).toSorted(), ['p1', 'p2']);
       await h.writeTick(store, toSecret('p3', SEALED));
       assert.deepEqual(await listPids(), []);
     });

@@ -121,7 +121,7 @@ export function testRefusals(create: h.CreateHarness): void {
         const refused = h.batch([...validMutations, mutation], [h.event({ label })], { idempotency });
         await h.assertRefused(store.write(refused), code, label);
         assert.deepEqual(await h.dump(store), before, label);
-        assert.equal(await store.findIdempotent('s'), undefined, label);
+        assert.equal(await store.findSavedResponse('s'), undefined, label);
       }
       assert.deepEqual((await h.takeSnapshot(store, { since: clock })).changed, []);
       assert.equal(await h.writeTick(store, h.createPillar('p9')), clock.tick + 1);

@@ -101,7 +101,7 @@ export function testReviews(create: h.CreateHarness): void {
       assert.deepEqual([await listIds(), await listIds('open', 'b')], [['b', 'a'], ['a']]);
       await write({ kind: 'pillar.purge', pid: 'p1', expectTick: undefined }, { passes });
       assert.deepEqual(
-        [await listIds('open'), await store.getProposed('a'), await store.getProposed('b')],
+        [await listIds('open'), await store.getProposalContent('a'), await store.getProposalContent('b')],
         [['b'], undefined, 'values'],
       );
 

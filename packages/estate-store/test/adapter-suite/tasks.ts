@@ -44,7 +44,7 @@ export function testTasks(create: h.CreateHarness): void {
         pillarenv: 'minion_id:web1;master:m1',
       } as const;
       await h.writeTick(store, h.createPillar('own', { ...minionTarget, name: 'rule/a' }));
-      assert.deepEqual([await store.countMinions(), await store.countPillarsNamed('rule/')], [2, 2]);
+      assert.deepEqual([await store.countMinions(), await store.countPillarsWithPrefix('rule/')], [2, 2]);
     }));
 
   test('creates, updates and deletes a template, and preserves its schema exactly', async () => {

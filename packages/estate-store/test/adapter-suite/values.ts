@@ -63,7 +63,7 @@ export function testValues(create: h.CreateHarness): void {
           (await reopened.listVersions(pid(i)))[0]?.value,
           scopes.get(pid(i))?.[0]?.value,
           outbox[i]?.data,
-          (await reopened.findIdempotent(pid(i)))?.response,
+          (await reopened.findSavedResponse(pid(i)))?.response,
         ];
         for (const actual of storedCopies) {
           assert.deepStrictEqual(actual, value);

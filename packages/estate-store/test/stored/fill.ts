@@ -176,7 +176,7 @@ export async function seedEstate(store: EstateStore): Promise<void> {
   const idempotency = { scope: 'ada POST k', fingerprint: 'f', response, expiresAtMs: FAR_FUTURE_MS };
   await write([{ kind: 'pillar.create', record: pillar('answered', '1') }], { idempotency });
   await seedImports(store, atMs + 1000);
-  await store.noteTokenUse('t1', FAR_FUTURE_MS);
+  await store.recordTokenUse('t1', FAR_FUTURE_MS);
   await store.trimHistory({ keep: 1, beforeMs: undefined }, { after: 'v' });
   await store.trimHistory({ keep: undefined, beforeMs: FAR_FUTURE_MS }, { after: 'd' });
   await store.closeKids(['k3']);
@@ -244,7 +244,7 @@ export async function dumpEstate(store: EstateStore): Promise<string> {
     inventories: await store.listInventories({}, page),
     services: await store.listServices(page),
     outbox: await store.readOutbox(1000),
-    answer: await store.findIdempotent('ada POST k'),
+    answer: await store.findSavedResponse('ada POST k'),
     closed: await store.readClosedKids(),
     rewrap: await store.readRewrap(),
     keys: await store.countKeyUse(),

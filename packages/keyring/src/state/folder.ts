@@ -17,7 +17,7 @@ export function createFolderState(dir: string): KmsState {
   const locate = (name: string) => path.join(dir, name);
   const stat = (name: string) => statSync(locate(name), { throwIfNoEntry: false });
   return {
-    place: locate,
+    locate,
     open: (group) => openStateDir(locate(group)),
     refresh: async () => {},
     settle: async () => {},
@@ -26,7 +26,7 @@ export function createFolderState(dir: string): KmsState {
     create: (name, schema, content) => createStateFile(locate(name), schema, content),
     replace: (name, schema, content) => replaceStateFile(locate(name), schema, content),
     remove: (name) => removeStateFile(locate(name)),
-    total: (name) => stat(name)?.size ?? 0,
+    readCounter: (name) => stat(name)?.size ?? 0,
     async has(name) {
       try {
         if (stat(name) !== undefined) return true;

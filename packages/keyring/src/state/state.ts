@@ -34,9 +34,9 @@ export type KmsState = {
   remove(name: string): Promise<boolean>;
   /** Adds to a counter. Each unit is stored as one byte, so amounts must be small. */
   add(name: string, amount: number): Promise<void>;
-  total(name: string): number;
+  readCounter(name: string): number;
   /** Describes an entry's location for error messages. */
-  place(name: string): string;
+  locate(name: string): string;
 };
 
 /** Reads an entry, creating it if needed. Processes that race to create it all get the same content. */
@@ -53,7 +53,7 @@ export async function readOrCreateEntry<S extends z.ZodType>(
   if (created !== undefined) return created;
   throw new ColonnadeError(
     'misconfigured',
-    `${state.place(name)} disappeared while the service was starting`,
+    `${state.locate(name)} disappeared while the service was starting`,
   );
 }
 

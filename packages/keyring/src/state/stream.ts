@@ -30,7 +30,7 @@ export async function openStreamState(options: ReplicaOptions): Promise<KmsState
   const entries = () => replica.snapshot().entries;
   const locate = (name: string) => `${name} in the stream ${KMS_STATE_STREAM}`;
   return {
-    place: locate,
+    locate,
     open() {},
     refresh: async () => void (await submit()),
     settle: () => sleep(1.1 * LEASE_MS),
@@ -51,7 +51,7 @@ export async function openStreamState(options: ReplicaOptions): Promise<KmsState
     remove: (name) => submit((draft) => draft.delete(name)),
     add: async (name, amount) =>
       void (await submit((draft) => put(draft, name, (draft.get(name) ?? '') + '.'.repeat(amount)))),
-    total: (name) => entries().get(name)?.length ?? 0,
+    readCounter: (name) => entries().get(name)?.length ?? 0,
   };
 }
 

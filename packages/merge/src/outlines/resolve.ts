@@ -64,15 +64,15 @@ export type ResolveOptions = {
    */
   grains?: ValueObject | 'supposed' | undefined;
   /** Resolves each grain that `grains` lacks to its placeholder text. */
-  supposesGrains?: boolean;
+  assumeGrains?: boolean;
   /** The plaintext of each needed record that holds secrets. Without it, secrets become stand-ins. */
-  opened?: ReadonlyMap<PillarRecord, Value> | undefined;
-  /** Assumes that per-minion generated values exist instead of reading them. Valid only without `opened`. */
-  supposesGenerated?: boolean;
+  plaintexts?: ReadonlyMap<PillarRecord, Value> | undefined;
+  /** Assumes that per-minion generated values exist instead of reading them. Valid only without `plaintexts`. */
+  assumeGenerated?: boolean;
   /** Resolves each stop to its message, so that it counts as a value instead of a fault. */
-  showsStops?: boolean;
+  showStops?: boolean;
   /** After this many faults, the remaining markers resolve to null. Defaults to 1. */
-  mostFaults?: number;
+  maxProblems?: number;
 };
 
 export type OutlineResolution = {
@@ -97,12 +97,12 @@ export type OutlineResolver = {
   /** Merges the layers of a name that `findKey` knows, and resolves its markers. */
   resolve(name: string): OutlineResolution;
   /**
-   * Returns the JSON of `resolve(name).value` without building that value. Requires `opened`.
+   * Returns the JSON of `resolve(name).value` without building that value. Requires `plaintexts`.
    * @returns undefined if the name has an error or a key with `!`, in which case the caller should use `resolve`
    */
   resolveJson(name: string): string | undefined;
   /** The faults found in the names resolved so far. */
-  faults: readonly MarkerProblem[];
+  problems: readonly MarkerProblem[];
 };
 
 export function toResolveError({ name, path, reason }: MarkerProblem): ColonnadeError {
@@ -167,7 +167,7 @@ export function createOutlineResolver(
   findKey: (name: string) => LayeredKey | undefined,
   options: ResolveOptions,
 ): OutlineResolver {
-  const { facts, grains = null, opened, mostFaults = 1 } = options;
+  const { facts, grains = null, plaintexts, maxProblems = 1 } = options;
   const problems: MarkerProblem[] = [];
   const merged = new Map<string, LocatedNode | undefined>();
   const owners = new Map<ValueObject, PillarRecord>();
@@ -192,7 +192,8 @@ export function createOutlineResolver(
     const values = layers.flatMap((layer) => {
       if (!layer.isSecret) return [toCachedOutline(layer.value)];
       const outline = readOutline(layer.value);
-      if (outline === undefined) return opened === undefined ? [] : [valueToOutline(requirePlaintext(layer))];
+      if (outline === undefined)
+        return plaintexts === undefined ? [] : [valueToOutline(requirePlaintext(layer))];
       for (const { marker } of outline.sealed) owners.set(marker, layer);
       return [outline.value];
     });
@@ -203,7 +204,7 @@ export function createOutlineResolver(
   }
 
   function requirePlaintext(record: PillarRecord | undefined): Value {
-    const plaintext = record && opened?.get(record);
+    const plaintext = record && plaintexts?.get(record);
     if (plaintext === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return plaintext;
   }
@@ -293,7 +294,7 @@ export function createOutlineResolver(
   }
 
   function openField(marker: ValueObject): Value {
-    if (opened === undefined)
+    if (plaintexts === undefined)
       return buildSecretStandIn(getMarkerTag(marker) === '!sealed' ? marker : 'not saved');
     const fields = getMarkerTag(marker) === '!sealed' ? requirePlaintext(owners.get(marker)) : null;
     const value = isMapping(fields) ? fields[getMarkerContent(marker) as string] : undefined;
@@ -303,10 +304,11 @@ export function createOutlineResolver(
 
   function getGeneratedNode(marker: ValueObject): Value {
     const name = getGeneratedPillarName(marker);
-    if (name !== undefined && options.supposesGenerated) return buildGeneratedPlaceholder(marker);
+    if (name !== undefined && options.assumeGenerated) return buildGeneratedPlaceholder(marker);
     if (name === undefined) {
       const value =
-        getGeneratedValue(marker) ?? (opened === undefined ? buildGeneratedPlaceholder(marker) : undefined);
+        getGeneratedValue(marker) ??
+        (plaintexts === undefined ? buildGeneratedPlaceholder(marker) : undefined);
       if (value === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
       return value;
     }
@@ -340,7 +342,7 @@ export function createOutlineResolver(
     if (located === undefined && name === STOP_PILLAR)
       return { node: resolveStop(reference), isSecret: false, chain: 0 };
     if (located === undefined) throw createMissingError(reference);
-    if (located.isSecret && opened === undefined)
+    if (located.isSecret && plaintexts === undefined)
       return { ...located, node: buildSecretStandIn([getNameStandIn(name, located.node), [...keys]]) };
     for (const key of keys) {
       located = dereference(located);
@@ -357,7 +359,7 @@ export function createOutlineResolver(
 
   function resolveStop(stop: PillarReference): Value {
     const message = `the export stopped this pillar: ${describeStop(stop)}`;
-    if (options.showsStops) return message;
+    if (options.showStops) return message;
     if (isStopActive(stop, findKey)) throw new Unresolvable(message);
     return null;
   }
@@ -368,7 +370,7 @@ export function createOutlineResolver(
     if (grains === 'supposed') return placeholder();
     const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
     if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
-    if (options.supposesGrains) return placeholder();
+    if (options.assumeGrains) return placeholder();
     throw new Unresolvable(
       `the minion's inventory has no string, number or boolean at ${describeReference(reference)}`,
     );
@@ -404,11 +406,11 @@ export function createOutlineResolver(
 
   function resolve(name: string): OutlineResolution {
     const { node = null, isSecret = false } = getMergedNode(name) ?? {};
-    const isBlind = isSecret && opened === undefined;
+    const isBlind = isSecret && plaintexts === undefined;
     const effectiveMarkers = isBlind ? findMarkersAboveSecrets(findKey(name)) : undefined;
     let paths: Map<ValueObject, readonly PathStep[]> | undefined;
     const root = replaceMarkers(node, (marker) => {
-      if (problems.length >= mostFaults) return RESOLVED_NULL;
+      if (problems.length >= maxProblems) return RESOLVED_NULL;
       try {
         const result = resolveMarker(marker);
         if (result.hasGrain && isSaltControlName(name)) throw new Unresolvable(CONTROLS_SALT);
@@ -462,7 +464,7 @@ export function createOutlineResolver(
     }
   }
 
-  return { resolve, resolveJson, faults: problems };
+  return { resolve, resolveJson, problems };
 }
 
 /** Returns the markers in the layers that no whole secret can override. */

@@ -21,17 +21,17 @@ export type FitnessOptions = {
   checks: Readonly<Record<string, () => unknown>>;
   /** Whether this process could take a sibling's work right now, provided that its checks pass. */
   canTakeOver?(): boolean;
-  witness?: FitnessRegistry;
+  fallbackRegistry?: FitnessRegistry;
   health: Pick<Health, 'setFitness'>;
   logger: Pick<Logger, 'info' | 'warn'>;
 };
 
 /** A second place to learn of a fit sibling, for a service that would keep taking work without NATS. */
-export type FitnessRegistry = { vouch(): Promise<void>; hasFitSibling(): Promise<boolean> };
+export type FitnessRegistry = { reportFit(): Promise<void>; hasFitSibling(): Promise<boolean> };
 
 export type FitnessMonitor = AsyncDisposable & {
   /** While this is true, the process must take no new work. */
-  standsDown(): boolean;
+  isStandingDown(): boolean;
   /** Whether a fault has persisted, even if no sibling is known to be better off. */
   isUnfit(): boolean;
   /** Returns a signal that aborts as soon as `standsDown()` changes. */
@@ -44,19 +44,19 @@ const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
 
 /** Decides when this process leaves its work to its siblings. A process without siblings runs no checks. */
 export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
-  const { service, role = '', channel, witness, health, logger, canTakeOver = () => true } = options;
+  const { service, role = '', channel, fallbackRegistry, health, logger, canTakeOver = () => true } = options;
   const evaluate = createFitnessEvaluator();
-  let verdict: FitnessVerdict = { fault: undefined, standsDown: false };
+  let verdict: FitnessVerdict = { problem: undefined, standsDown: false };
   let isPassing = false;
   let change = createChangeController();
-  const isHealthy = () => isPassing && verdict.fault === undefined;
+  const isHealthy = () => isPassing && verdict.problem === undefined;
   const peers = joinPeers({
     channel,
     service,
     role,
     host: options.hostName ?? getMachineId(),
     isFit: () => isHealthy() && canTakeOver(),
-    onNews: () => job.wake(),
+    onNewPeer: () => job.wake(),
   });
   const localHealth = createHealth();
   for (const [name, check] of Object.entries(options.checks))
@@ -64,33 +64,34 @@ export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
 
   const findProblem = async (): Promise<string | undefined> => {
     const failed = (await localHealth.ready()).checks.find(({ ok }) => !ok);
-    return peers.clockFault() ?? (failed && `${failed.name}: ${failed.reason}`);
+    return peers.findClockProblem() ?? (failed && `${failed.name}: ${failed.reason}`);
   };
   const applyVerdict = (next: FitnessVerdict): void => {
     const hasChanged = next.standsDown !== verdict.standsDown;
     verdict = next;
     health.setFitness(next);
     if (!hasChanged) return;
-    if (next.standsDown) logger.warn({ reason: next.fault }, 'leaving the work to other processes');
-    else if (next.fault === undefined) logger.info({}, 'taking work again');
+    if (next.standsDown) logger.warn({ reason: next.problem }, 'leaving the work to other processes');
+    else if (next.problem === undefined) logger.info({}, 'taking work again');
     else
-      logger.warn({ reason: next.fault }, 'taking work again, because no other process is known to be fit');
+      logger.warn({ reason: next.problem }, 'taking work again, because no other process is known to be fit');
     const previousChange = change;
     change = createChangeController();
     previousChange.abort();
   };
   const runChecks = async (): Promise<NextRound> => {
     if (!peers.hasMetSibling()) {
-      peers.ask();
+      peers.poll();
       return { pauseMs: PEER_POLL_INTERVAL_MS };
     }
-    if (!isHealthy() || peers.isDue()) peers.ask();
+    if (!isHealthy() || peers.isDue()) peers.poll();
     const problem = await findProblem();
     isPassing = problem === undefined;
-    const hasFitPeer = !isHealthy() && (peers.hasFitSibling() || (await witness?.hasFitSibling()) === true);
-    applyVerdict(evaluate({ atMs: performance.now(), fault: problem, hasFitPeer }));
+    const hasFitPeer =
+      !isHealthy() && (peers.hasFitSibling() || (await fallbackRegistry?.hasFitSibling()) === true);
+    applyVerdict(evaluate({ atMs: performance.now(), problem, hasFitPeer }));
     if (!isHealthy()) return { pauseMs: RECHECK_INTERVAL_MS };
-    await witness?.vouch();
+    await fallbackRegistry?.reportFit();
   };
   const job = startJob({
     everyMs: CHECK_INTERVAL_MS,
@@ -99,8 +100,8 @@ export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
   });
 
   return {
-    standsDown: () => verdict.standsDown,
-    isUnfit: () => verdict.fault !== undefined,
+    isStandingDown: () => verdict.standsDown,
+    isUnfit: () => verdict.problem !== undefined,
     nextChange: () => change.signal,
     async [Symbol.asyncDispose]() {
       peers[Symbol.dispose]();

@@ -24,9 +24,9 @@ function join(t: TestContext) {
     role: '',
     host: 'a',
     isFit: () => true,
-    onNews() {},
+    onNewPeer() {},
   });
-  peers.ask();
+  peers.poll();
   const answer = ({ service = 'merger', role = '', host = 'b', aheadMs = 0, is_fit = true }) =>
     receive(service, {
       id: randomUUID(),
@@ -41,37 +41,37 @@ function join(t: TestContext) {
 test("a host's many processes have one vote, and this host's have none of their own", (t) => {
   const { peers, answer } = join(t);
   for (const host of ['a', 'a', 'b', 'b', 'b']) answer({ host, aheadMs: 60_000 });
-  assert.equal(peers.clockFault(), undefined);
+  assert.equal(peers.findClockProblem(), undefined);
   answer({ service: 'kms', host: 'c', aheadMs: 60_000 });
-  assert.match(peers.clockFault() ?? '', /60 s behind/u);
+  assert.match(peers.findClockProblem() ?? '', /60 s behind/u);
 });
 
 test('a process notices that its clock was set without asking again', (t) => {
   const { peers, time, answer } = join(t);
   for (const host of ['b', 'c']) answer({ host });
   time.monotonicMs += 20_000;
-  assert.equal(peers.clockFault(), undefined);
+  assert.equal(peers.findClockProblem(), undefined);
   time.originMs += 360_000;
-  assert.match(peers.clockFault() ?? '', /360 s ahead/u);
+  assert.match(peers.findClockProblem() ?? '', /360 s ahead/u);
 });
 
 test('a clock that was outvoted stays wrong when a host goes away, until it is set right', (t) => {
   const { peers, time, answer } = join(t);
   for (const host of ['b', 'c']) answer({ host, aheadMs: 60_000 });
   time.monotonicMs += 600_000;
-  peers.ask();
-  assert.match(peers.clockFault() ?? '', /60 s behind/u);
+  peers.poll();
+  assert.match(peers.findClockProblem() ?? '', /60 s behind/u);
   time.originMs += 60_000;
-  assert.equal(peers.clockFault(), undefined);
+  assert.equal(peers.findClockProblem(), undefined);
 });
 
 test('hosts that went away long ago cannot outvote a clock', (t) => {
   const { peers, time, answer } = join(t);
   for (const host of ['b', 'c']) answer({ host });
   time.monotonicMs += 600_000;
-  peers.ask();
+  peers.poll();
   time.originMs += 60_000;
-  assert.equal(peers.clockFault(), undefined);
+  assert.equal(peers.findClockProblem(), undefined);
 });
 
 test('only a prompt answer from a fit process with the same service and role is evidence', (t) => {

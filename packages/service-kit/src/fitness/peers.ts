@@ -9,19 +9,19 @@ export type PeerOptions = {
   host: string;
   isFit(): boolean;
   /** Called when the first sibling or a new host appears. */
-  onNews(): void;
+  onNewPeer(): void;
 };
 
 /** The processes of all services. A sibling is one that could do this process's work. */
 export type Peers = Disposable & {
   /** Sends a question. The answers count as they arrive. */
-  ask(): void;
+  poll(): void;
   /** Whether there are news or enough time has passed to ask, even though nothing is wrong. */
   isDue(): boolean;
   /** Stays true, because a process that loses NATS no longer hears its siblings. */
   hasMetSibling(): boolean;
   hasFitSibling(): boolean;
-  clockFault(): string | undefined;
+  findClockProblem(): string | undefined;
 };
 
 export const PEER_POLL_INTERVAL_MS = 30_000;
@@ -31,7 +31,7 @@ const READING_MAX_AGE_MS = 2.5 * PEER_POLL_INTERVAL_MS;
 const EVIDENCE_MAX_AGE_MS = 4000;
 
 /** Answers other processes, and collects their answers. Earlier releases take no part, and so prove nothing. */
-export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerOptions): Peers {
+export function joinPeers({ channel, service, role, host, isFit, onNewPeer }: PeerOptions): Peers {
   const id = randomUUID();
   const readings = new Map<string, ClockReading>();
   /** The latest question that each sibling has answered, and its answer. */
@@ -47,7 +47,7 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
     if ((isSibling && !hasMetSibling) || (isOtherHost && !answer && !readings.has(message.host))) {
       hasMetSibling ||= isSibling;
       dueAtMs = 0;
-      onNews();
+      onNewPeer();
     }
     if (answer === undefined) {
       if (!isSibling && !isOtherHost) return;
@@ -66,7 +66,7 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
   const findClockProblem = () => checkClockSkew([...readings.values()], Date.now() - performance.now());
 
   return {
-    ask() {
+    poll() {
       const nowMs = Math.floor(performance.now());
       dueAtMs = nowMs + PEER_POLL_INTERVAL_MS;
       // A wrong clock doesn't become right when one of the hosts that outvoted it goes away.
@@ -77,7 +77,7 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
     isDue: () => performance.now() >= dueAtMs,
     hasMetSibling: () => hasMetSibling,
     hasFitSibling: () => pruneAnswers(siblings, EVIDENCE_MAX_AGE_MS).some((sibling) => sibling.isFit),
-    clockFault: findClockProblem,
+    findClockProblem,
     [Symbol.dispose]: () => subscription[Symbol.dispose](),
   };
 }

@@ -9,9 +9,9 @@ function createRoundRunner() {
   return (rounds: number, { fails = false, hasFitPeer = true, everyMs = 1000 } = {}): string =>
     Array.from({ length: rounds }, () => {
       atMs += everyMs;
-      const { fault, standsDown } = evaluate({ atMs, fault: fails ? 'no store' : undefined, hasFitPeer });
+      const { problem, standsDown } = evaluate({ atMs, problem: fails ? 'no store' : undefined, hasFitPeer });
       if (standsDown) return 'D';
-      return fault === undefined ? '.' : 'u';
+      return problem === undefined ? '.' : 'u';
     }).join('');
 }
 

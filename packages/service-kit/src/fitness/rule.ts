@@ -2,19 +2,19 @@
 export type FitnessSample = {
   atMs: number;
   /** Why the process cannot work, if a check failed. */
-  fault: string | undefined;
+  problem: string | undefined;
   /** Whether another process of the service has just said that it can do the work. */
   hasFitPeer: boolean;
 };
 
 export type FitnessVerdict = {
   /** The fault that has persisted. It stays set until the checks have passed for a while. */
-  fault: string | undefined;
+  problem: string | undefined;
   standsDown: boolean;
 };
 
 /** A fault persists once it has lasted this long and for this many looks, which outlasts most elections. */
-const PERSISTENCE_THRESHOLD = { ms: 6000, looks: 3 };
+const PERSISTENCE_THRESHOLD = { ms: 6000, rounds: 3 };
 /** A longer gap between two looks means that this process stalled, so its timeouts prove nothing. */
 const STALL_MS = 8000;
 /** A peer must be present or absent for this many looks, because one answer may be outdated or late. */
@@ -24,32 +24,32 @@ const RECOVERY = { firstMs: 10_000, maxMs: 40_000, forgetMs: 600_000 };
 
 /** Returns a function that decides, look by look, whether a process should leave its work to others. */
 export function createFitnessEvaluator(): (sample: FitnessSample) => FitnessVerdict {
-  let verdict: FitnessVerdict = { fault: undefined, standsDown: false };
+  let verdict: FitnessVerdict = { problem: undefined, standsDown: false };
   let trackChecks = createStreakTracker();
   const trackPeers = createStreakTracker();
   let sampledAtMs = Number.NEGATIVE_INFINITY;
   let recoveredAtMs = Number.NEGATIVE_INFINITY;
   let recoveryMs = RECOVERY.firstMs;
 
-  return ({ atMs, fault, hasFitPeer }) => {
+  return ({ atMs, problem, hasFitPeer }) => {
     if (atMs - sampledAtMs > STALL_MS) trackChecks = createStreakTracker();
     sampledAtMs = atMs;
-    const streak = trackChecks(fault === undefined, atMs);
-    const peerRounds = trackPeers(hasFitPeer, atMs).looks;
+    const streak = trackChecks(problem === undefined, atMs);
+    const peerRounds = trackPeers(hasFitPeer, atMs).rounds;
 
-    if (fault === undefined && streak.ms >= recoveryMs) {
+    if (problem === undefined && streak.ms >= recoveryMs) {
       if (verdict.standsDown) recoveredAtMs = atMs;
-      verdict = { fault: undefined, standsDown: false };
+      verdict = { problem: undefined, standsDown: false };
     } else if (
-      fault !== undefined &&
+      problem !== undefined &&
       streak.ms >= PERSISTENCE_THRESHOLD.ms &&
-      streak.looks >= PERSISTENCE_THRESHOLD.looks
+      streak.rounds >= PERSISTENCE_THRESHOLD.rounds
     ) {
       const shouldStandDown = !verdict.standsDown && hasFitPeer && peerRounds >= MIN_PEER_ROUNDS;
       const isRelapse = atMs - recoveredAtMs < RECOVERY.forgetMs;
       if (shouldStandDown)
         recoveryMs = isRelapse ? Math.min(2 * recoveryMs, RECOVERY.maxMs) : RECOVERY.firstMs;
-      verdict = { fault, standsDown: verdict.standsDown || shouldStandDown };
+      verdict = { problem, standsDown: verdict.standsDown || shouldStandDown };
     }
     // With nobody to take the work, an error that names the cause is better than silence.
     if (!hasFitPeer && peerRounds >= MIN_PEER_ROUNDS) verdict = { ...verdict, standsDown: false };
@@ -58,11 +58,11 @@ export function createFitnessEvaluator(): (sample: FitnessSample) => FitnessVerd
 }
 
 /** Returns a function that tells how long its argument has stayed the same. */
-function createStreakTracker(): (value: boolean, atMs: number) => { looks: number; ms: number } {
-  let streak: { value: boolean; looks: number; sinceMs: number } | undefined;
+function createStreakTracker(): (value: boolean, atMs: number) => { rounds: number; ms: number } {
+  let streak: { value: boolean; rounds: number; sinceMs: number } | undefined;
   return (value, atMs) => {
-    if (streak?.value !== value) streak = { value, looks: 0, sinceMs: atMs };
-    streak.looks += 1;
-    return { looks: streak.looks, ms: atMs - streak.sinceMs };
+    if (streak?.value !== value) streak = { value, rounds: 0, sinceMs: atMs };
+    streak.rounds += 1;
+    return { rounds: streak.rounds, ms: atMs - streak.sinceMs };
   };
 }

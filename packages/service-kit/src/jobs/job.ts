@@ -45,7 +45,7 @@ export type JobRound = {
 // biome-ignore lint/suspicious/noConfusingVoidType: most rounds return nothing
 export type NextRound = 'more' | { pauseMs: number } | void;
 
-export type JobFailure = { inARow: number; retryInMs: number };
+export type JobFailure = { consecutiveFailures: number; retryInMs: number };
 
 /** Disposing of a job stops it. A job never keeps the process alive. */
 export type RunningJob = AsyncDisposable & {
@@ -100,24 +100,24 @@ export function startJob(job: Job): RunningJob {
       try {
         const next = await runRound(job, signal);
         consecutiveFailures = 0;
-        job.flow?.recovered();
+        job.flow?.recordRecovery();
         await waitForNextRound(next === 'more' ? 0 : (next?.pauseMs ?? alignPauseMs(job.everyMs)), true);
       } catch (error) {
         // A round that was interrupted by `stop` doesn't count as a failure.
         if (signal.aborted) break;
         consecutiveFailures += 1;
         const retryInMs = computeBackoffMs(consecutiveFailures, backoff);
-        report(error, { inARow: consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
+        report(error, { consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
         await waitForNextRound(retryInMs, false);
       }
     }
     try {
       await job.finish?.();
     } catch (error) {
-      report(error, { inARow: consecutiveFailures + 1, retryInMs: 0 });
+      report(error, { consecutiveFailures: consecutiveFailures + 1, retryInMs: 0 });
     }
     // The process may live on, for example as a standby.
-    job.flow?.recovered();
+    job.flow?.recordRecovery();
     idle.resolve();
   };
 
@@ -163,8 +163,8 @@ function createReporter(job: Job): (error: unknown, failure: JobFailure, tookMs?
   let isStreakLogged = false;
   return (error, failure, tookMs) => {
     try {
-      if (failure.inARow === 1) isStreakLogged = false;
-      job.flow?.failed(error, failure.retryInMs, tookMs);
+      if (failure.consecutiveFailures === 1) isStreakLogged = false;
+      job.flow?.recordFailure(error, failure.retryInMs, tookMs);
       job.countFailure?.(error);
       if ((job.logsOnce && isStreakLogged) || !logLimiter.take('log').allowed) return;
       isStreakLogged = true;

@@ -10,35 +10,39 @@ function writeAndTrack(file: string, content: string) {
   writeFileSync(file, content, { mode: 0o600 });
   const [trackedFile] = trackFileCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
   assert.ok(trackedFile);
-  assert.equal(trackedFile.findFault(), undefined);
+  assert.equal(trackedFile.findProblem(), undefined);
   return trackedFile;
 }
 
 test('accepts a renewed file, names each kind of damage, and writes the last good content back', async () => {
   await using dir = await tempDir('copies');
-  const { path: file, findFault, writeBack } = writeAndTrack(path.join(dir.path, 'key'), 'old -----END KEY');
+  const {
+    path: file,
+    findProblem,
+    writeBack,
+  } = writeAndTrack(path.join(dir.path, 'key'), 'old -----END KEY');
   const problems = ['renewed -----END KEY', 'cut off', ''].map((content) => {
     writeFileSync(file, content);
-    return findFault();
+    return findProblem();
   });
   assert.deepEqual(problems, [undefined, 'is damaged', 'is empty']);
   chmodSync(file, 0o644);
-  assert.match(findFault() ?? '', /chmod 600/u);
+  assert.match(findProblem() ?? '', /chmod 600/u);
   rmSync(file);
-  assert.equal(findFault(), 'is missing');
+  assert.equal(findProblem(), 'is missing');
   await writeBack();
-  assert.deepEqual([findFault(), readFileSync(file, 'utf8')], [undefined, 'renewed -----END KEY']);
+  assert.deepEqual([findProblem(), readFileSync(file, 'utf8')], [undefined, 'renewed -----END KEY']);
 });
 
 test('a key whose folder is not writable is saved elsewhere until it is back', async () => {
   await using dir = await tempDir('copies');
   const folder = path.join(dir.path, 'keys');
-  const { path: file, findFault, writeBack } = writeAndTrack(path.join(folder, 'key'), 'the key');
+  const { path: file, findProblem, writeBack } = writeAndTrack(path.join(folder, 'key'), 'the key');
   rmSync(folder, { recursive: true });
   writeFileSync(folder, '');
   const [, spare = ''] = /cp -p (\S+)/u.exec(await writeBack().then(String, String)) ?? [];
   assert.equal(readFileSync(spare, 'utf8'), 'the key');
   rmSync(folder);
   writeAndTrack(file, 'the key');
-  assert.deepEqual([findFault(), existsSync(spare)], [undefined, false]);
+  assert.deepEqual([findProblem(), existsSync(spare)], [undefined, false]);
 });

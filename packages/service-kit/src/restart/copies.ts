@@ -44,7 +44,7 @@ export function trackFileCopies(list: () => readonly NeededFileRule[]): FileCopi
     for (const rule of list()) track(rule);
     return [...files.values()];
   };
-  return Object.assign(listAll, { update: (rule: NeededFileRule) => void track(rule).findFault() });
+  return Object.assign(listAll, { update: (rule: NeededFileRule) => void track(rule).findProblem() });
 }
 
 function trackFile(rule: NeededFileRule, forget: () => undefined): NeededFile {
@@ -52,7 +52,7 @@ function trackFile(rule: NeededFileRule, forget: () => undefined): NeededFile {
   let spareDir: string | undefined;
   return {
     path: rule.path,
-    findFault() {
+    findProblem() {
       const result = inspectFile(rule, copy);
       if (typeof result === 'string') {
         // If the file was never usable, the process started without it.

@@ -7,7 +7,7 @@ import type { Logger } from '../telemetry.ts';
 export type NeededFile = {
   path: string;
   /** Completes a sentence about the file, such as "is missing", if a restart could not use it. */
-  findFault(): string | undefined;
+  findProblem(): string | undefined;
   /** Recreates the missing file from what the process still holds. */
   writeBack(): Promise<void>;
 };
@@ -83,7 +83,7 @@ function findUnusableFiles(): (NeededFile & { fault: string })[] {
   for (const source of sources)
     for (const file of source()) if (!files.has(file.path)) files.set(file.path, file);
   return [...files.values()].flatMap((file) => {
-    const fault = file.findFault();
+    const fault = file.findProblem();
     return fault === undefined ? [] : { ...file, fault };
   });
 }

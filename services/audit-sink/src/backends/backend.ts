@@ -11,7 +11,7 @@ export type SinkBackend = {
   readonly name: string;
   readonly consumer: ConsumerDefinition;
   /** Returns the limits for the next batch. Called before each pull. */
-  batch(): PullOptions;
+  getPullOptions(): PullOptions;
   /**
    * Prepares the backend, for example by taking locks and opening files. Resolves when it is ready for events, or when
    * the signal aborts.
@@ -21,7 +21,7 @@ export type SinkBackend = {
    * Returns a signal that aborts when the backend can no longer accept events, after which `run` is called again. Only
    * valid once `run` has resolved.
    */
-  turn?(): AbortSignal;
+  getLostSignal?(): AbortSignal;
   /**
    * Processes a batch in stream order and returns a verdict for each message. If it throws, the whole batch is
    * redelivered.
@@ -37,25 +37,25 @@ export type SinkBackend = {
 const FAILED_STARTS_THRESHOLD = 3;
 
 /**
- * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `turn` signal aborts.
+ * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `getLostSignal` signal aborts.
  */
 export function createBackendJob(
   backend: SinkBackend,
   bus: Bus,
   telemetry: Telemetry,
 ): Pick<Job, 'run' | 'countFailure' | 'logFailure'> {
-  const { name, turn } = backend;
+  const { name, getLostSignal } = backend;
   let failedStarts = 0;
   return {
     async run({ signal }) {
       await backend.run(signal);
       if (signal.aborted) return;
-      if (failedStarts >= FAILED_STARTS_THRESHOLD) telemetry.backendWorks(name);
+      if (failedStarts >= FAILED_STARTS_THRESHOLD) telemetry.backendRecovered(name);
       failedStarts = 0;
       await bus.consume(
         backend.consumer,
         {
-          pull: () => backend.batch(),
+          pull: () => backend.getPullOptions(),
           confirm: true,
           handle: (deliveries, stopping) => backend.process(deliveries, stopping),
           onFailure(error, attempt) {
@@ -63,7 +63,7 @@ export function createBackendJob(
             telemetry.batchFailed(name, error, attempt);
           },
         },
-        turn === undefined ? signal : AbortSignal.any([signal, turn()]),
+        getLostSignal === undefined ? signal : AbortSignal.any([signal, getLostSignal()]),
       );
     },
     countFailure(error) {

@@ -22,7 +22,7 @@ type Deps = { publishDeadLetter: PublishDeadLetter; sendList: SendList; telemetr
 type MessageItem = WebhookEvent & { delivery: Delivery; index: number };
 
 /** The remaining work for one message: the number of undelivered events, and the dead letters to store. */
-type Progress = { open: number; deadLetters: (() => Promise<void>)[] };
+type Progress = { pendingCount: number; deadLetters: (() => Promise<void>)[] };
 
 const NAME = 'webhook';
 /** An interrupted message is redelivered immediately, so that it can be skipped or go to another replica. */
@@ -36,7 +36,7 @@ export function createWebhookDeliverer(options: DeliverOptions, deps: Deps) {
     signal: AbortSignal,
   ): Promise<readonly MessageVerdict[]> => {
     const progress = new Map(
-      batch.map((delivery): [Delivery, Progress] => [delivery, { open: 0, deadLetters: [] }]),
+      batch.map((delivery): [Delivery, Progress] => [delivery, { pendingCount: 0, deadLetters: [] }]),
     );
     const addDeadLetter = (
       delivery: Delivery,
@@ -50,11 +50,11 @@ export function createWebhookDeliverer(options: DeliverOptions, deps: Deps) {
       progress.get(delivery)?.deadLetters.push(publishDeadLetter);
     };
     const items = batch.flatMap((delivery) => prepareItems(delivery, options, addDeadLetter, deps.telemetry));
-    for (const { delivery } of items) getProgress(progress, delivery).open += 1;
+    for (const { delivery } of items) getProgress(progress, delivery).pendingCount += 1;
     for (const list of splitIntoBatches(items, options.limits)) {
       const result = await deps.sendList(list, signal).catch(() => undefined);
       if (result === undefined) break;
-      for (const { delivery } of list) getProgress(progress, delivery).open -= 1;
+      for (const { delivery } of list) getProgress(progress, delivery).pendingCount -= 1;
       for (const { item, status } of result.refused) {
         const { delivery, index, bytes } = item;
         addDeadLetter(delivery, index, bytes, 'refused_by_webhook', `HTTP ${status}`);
@@ -69,8 +69,8 @@ function getProgress(progress: ReadonlyMap<Delivery, Progress>, delivery: Delive
   return progress.get(delivery) as Progress;
 }
 
-function toVerdict({ open, deadLetters }: Progress): MessageVerdict {
-  if (open > 0) return REDELIVER_NOW;
+function toVerdict({ pendingCount, deadLetters }: Progress): MessageVerdict {
+  if (pendingCount > 0) return REDELIVER_NOW;
   if (deadLetters.length === 0) return DONE;
   return {
     kind: 'poison',
@@ -101,7 +101,7 @@ function prepareItems(
     }
     const filtered = applyFilter(parsed, filter);
     if (filtered === undefined) {
-      telemetry.counted(NAME, 'filtered', 1);
+      telemetry.countEvents(NAME, 'filtered', 1);
       continue;
     }
     const bytes = truncateToLimit(filtered.bytes, filtered.event, limits);
@@ -115,7 +115,7 @@ function prepareItems(
 }
 
 function recordDelivery(telemetry: Telemetry, list: readonly MessageItem[]): void {
-  telemetry.counted(NAME, 'taken', list.length);
+  telemetry.countEvents(NAME, 'taken', list.length);
   const oldest = list[0]?.delivery.storedAtNs ?? 0n;
-  telemetry.batchTaken(NAME, list.length, Date.now() - Number(oldest / 1_000_000n));
+  telemetry.batchProcessed(NAME, list.length, Date.now() - Number(oldest / 1_000_000n));
 }

@@ -24,7 +24,7 @@ export type FileBackendOptions = BatchWriterOptions & {
   /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;
   /** The search cache, which is told where routine records are written. */
-  known?: StretchCache;
+  stretchCache?: StretchCache;
 };
 
 /** `housekeeping` is absent when the log goes to standard output. */
@@ -73,7 +73,7 @@ export function createFileBackend(
     names,
     telemetry,
     logName: path.basename(options.path),
-    inTurn: persister.inTurn,
+    runExclusive: persister.runExclusive,
     isLocked: () => heldLock?.isHeld() === true,
     wakePruning,
     dateGuard: deps.dateGuard,
@@ -89,7 +89,7 @@ export function createFileBackend(
   let writer: LogWriter | undefined;
   let isReopened = false;
   const stepDown = async () => {
-    await persister.idle();
+    await persister.waitUntilIdle();
     await writer?.close();
     writer = undefined;
     heldLock?.[Symbol.dispose]();
@@ -98,7 +98,7 @@ export function createFileBackend(
   return {
     name: NAME,
     consumer,
-    batch: () => ({
+    getPullOptions: () => ({
       maxMessages: options.fsync === 'always' ? 1 : 1024,
       maxBytes: 8 * 1024 * 1024,
       waitMs: 2000,
@@ -116,23 +116,23 @@ export function createFileBackend(
         if (lock === undefined) return;
         heldLock = watchLock(lock);
       }
-      const state = await bus.consumerState(consumer);
+      const state = await bus.readConsumerState(consumer);
       const sync = options.fsync !== 'never';
       writer = await openLog(
-        { ...options, names, sync, isReopened, onRotated: housekeeping.rotated },
+        { ...options, names, sync, isReopened, onRotated: housekeeping.onRotated },
         state,
         telemetry,
       );
       isReopened = true;
-      housekeeping.opened(writer);
+      housekeeping.onOpened(writer);
     },
-    turn: () => heldLock?.lost ?? AbortSignal.abort(),
+    getLostSignal: () => heldLock?.lost ?? AbortSignal.abort(),
     process(batch, signal) {
       if (writer === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
       return takeBatch(writer, batch, signal);
     },
     async shutdown() {
-      await persister.idle();
+      await persister.waitUntilIdle();
       await housekeeping.anchor().catch(telemetry.anchorFailed);
       await stepDown();
     },
@@ -140,7 +140,7 @@ export function createFileBackend(
     check: persister.check,
     async reopen() {
       const currentWriter = writer;
-      if (currentWriter !== undefined) await persister.inTurn(currentWriter.reopen).catch(() => {});
+      if (currentWriter !== undefined) await persister.runExclusive(currentWriter.reopen).catch(() => {});
     },
   };
 }

@@ -23,9 +23,9 @@ export function createStdoutBackend(
   return {
     name: NAME,
     consumer: auditFileConsumer,
-    batch: () => ({ maxMessages: 1024, maxBytes: 8 * 1024 * 1024, waitMs: 2000, fillMs: 0 }),
+    getPullOptions: () => ({ maxMessages: 1024, maxBytes: 8 * 1024 * 1024, waitMs: 2000, fillMs: 0 }),
     async run() {
-      stream = (await bus.consumerState(auditFileConsumer)).stream.created;
+      stream = (await bus.readConsumerState(auditFileConsumer)).stream.created;
     },
     async process(batch: readonly Delivery[]) {
       const lines: Uint8Array[] = [];
@@ -37,7 +37,7 @@ export function createStdoutBackend(
             continue;
           }
           const filtered = applyFilter(parsed, options.filter);
-          if (filtered === undefined) telemetry.counted(NAME, 'filtered', 1);
+          if (filtered === undefined) telemetry.countEvents(NAME, 'filtered', 1);
           else
             lines.push(
               formatLogLine(options.format, filtered.bytes, filtered.text, filtered.event),
@@ -46,7 +46,7 @@ export function createStdoutBackend(
         }
       }
       await write(Buffer.concat(lines));
-      telemetry.counted(NAME, 'taken', lines.length / 2);
+      telemetry.countEvents(NAME, 'taken', lines.length / 2);
       return batch.map(() => DONE);
     },
     async shutdown() {},

@@ -68,7 +68,7 @@ export function createWebhookBackend(
   /** Records a gap for the messages in the batch that are being skipped, and returns those messages. */
   const recordSkipped = async (batch: readonly Delivery[]) => {
     if (!batch.some(({ seq }) => seq <= skipSeq)) return new Set<Delivery>();
-    observe(await bus.consumerState(auditWebhookConsumer));
+    observe(await bus.readConsumerState(auditWebhookConsumer));
     const skipped = batch.filter(({ seq }) => seq <= skipSeq);
     await recordGap(skipped, stream ?? '');
     skipUntilMs = performance.now() + SKIP_WAIT_MS;
@@ -77,7 +77,7 @@ export function createWebhookBackend(
   return {
     name: NAME,
     consumer: auditWebhookConsumer,
-    batch: () =>
+    getPullOptions: () =>
       isSkipping()
         ? SKIP_BATCH
         : {
@@ -94,7 +94,7 @@ export function createWebhookBackend(
           once: true,
         },
       );
-      stream = (await bus.consumerState(auditWebhookConsumer)).stream.created;
+      stream = (await bus.readConsumerState(auditWebhookConsumer)).stream.created;
     },
     async process(batch, signal) {
       const skipped = await recordSkipped(batch);
@@ -136,14 +136,14 @@ function createSendOptions(
     post: (body) => options.poster.post(body, getSkipSignal()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,
-    onAnswer: telemetry.webhookAnswered,
+    onResponse: telemetry.webhookResponded,
     onFailure(error, attempt) {
       if (isFailing) return telemetry.batchFailed(NAME, error, attempt);
       isFailing = true;
       telemetry.backendFailing(NAME, error);
     },
     onSuccess() {
-      if (isFailing) telemetry.backendWorks(NAME);
+      if (isFailing) telemetry.backendRecovered(NAME);
       isFailing = false;
     },
   };

@@ -13,7 +13,7 @@ export async function findUnreportedGap(
   names: LogFileNames,
   point: ChainPoint,
 ): Promise<Omit<AuditGap, 'backend'> | undefined> {
-  const rotatedJournals = (await names.list()).flatMap(({ journal }) => journal ?? []);
+  const rotatedJournals = (await names.listRotated()).flatMap(({ journal }) => journal ?? []);
   let oldest: JournalEnd | undefined;
   for (const file of [names.journal, ...rotatedJournals.reverse()]) {
     const end = await readJournalEnd(file);

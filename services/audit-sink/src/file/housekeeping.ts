@@ -20,8 +20,8 @@ import type { LogWriter } from './writer.ts';
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
   /** Called once the log is open and this process holds its lock. */
-  opened(writer: Pick<LogWriter, 'point' | 'append'>): void;
-  rotated(file: string): void;
+  onOpened(writer: Pick<LogWriter, 'getPoint' | 'append'>): void;
+  onRotated(file: string): void;
   /**
    * Stores the head of the chain in NATS, where the log's host cannot change it.
    * @throws ColonnadeError `bus_unavailable`
@@ -47,7 +47,7 @@ export function createHousekeeping(options: {
   format: LogFormat;
   telemetry: Telemetry;
   /** Serializes operations on the log. */
-  inTurn: Persister['inTurn'];
+  runExclusive: Persister['runExclusive'];
   /** Whether this process may change the files now. */
   isLocked(): boolean;
   /** Wakes the job that calls `prune`. */
@@ -55,28 +55,30 @@ export function createHousekeeping(options: {
   /** Without one, files are removed only by count. */
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
-  const { bus, names, keep, telemetry, logName, format, inTurn } = options;
-  let writer: Pick<LogWriter, 'point' | 'append'> | undefined;
+  const { bus, names, keep, telemetry, logName, format, runExclusive } = options;
+  let writer: Pick<LogWriter, 'getPoint' | 'append'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
 
   const recordRemoval = async (removal: RemovedRange) => {
     const currentWriter = writer;
     if (currentWriter === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-    await inTurn(() => currentWriter.append([buildRemovalEntry(removal, currentWriter.point(), format)]));
+    await runExclusive(() =>
+      currentWriter.append([buildRemovalEntry(removal, currentWriter.getPoint(), format)]),
+    );
   };
   return {
-    opened(newWriter) {
+    onOpened(newWriter) {
       writer = newWriter;
       needsDraftCleanup = true;
       options.wakePruning();
     },
-    rotated(file) {
-      telemetry.rotated(path.basename(file));
+    onRotated(file) {
+      telemetry.fileRotated(path.basename(file));
       options.wakePruning();
     },
     async anchor() {
-      const point = writer?.point();
+      const point = writer?.getPoint();
       if (options.isCopy || point === undefined || point.seq === 0 || point.head === anchoredHead) return;
       const { stream, seq, head } = point;
       const time = new Date().toISOString();
@@ -98,7 +100,7 @@ export function createHousekeeping(options: {
         await removeDrafts(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
-      telemetry.removed(await pruneRotated(names, keep, nowMs, signal, recordRemoval));
+      telemetry.filesRemoved(await pruneRotated(names, keep, nowMs, signal, recordRemoval));
       await cacheLatestTimes(names, signal);
       return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },

@@ -34,7 +34,7 @@ export async function findReusedSequence(
 export function createStoredTimesReader(names: LogFileNames): ReadStoredTimes {
   return async (seqs) => {
     const times = new Map<number, bigint>();
-    const rotated = (await names.list()).flatMap(({ journal }) => journal ?? []);
+    const rotated = (await names.listRotated()).flatMap(({ journal }) => journal ?? []);
     for (const journal of [names.journal, ...rotated.reverse()]) {
       if (times.size === seqs.size) break;
       for (const [seq, time] of await readJournalTimes(journal, seqs))

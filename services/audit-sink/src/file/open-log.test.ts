@@ -43,7 +43,7 @@ async function createFixture() {
   const telemetry = createTelemetry(logger, createMetrics('test'));
   return {
     log,
-    async killedAfter(action: (writer: LogWriter) => Promise<void>) {
+    async runThenAbandon(action: (writer: LogWriter) => Promise<void>) {
       const { files } = await recoverLog(log, names, { stream: 'one', seq: 0, storedAtNs: 0n });
       const writer = createLogWriter(files, {
         ...options,
@@ -54,9 +54,9 @@ async function createFixture() {
       await writer.close();
     },
     /** Opens the log as the sink does, and appends one record. */
-    async goOn(state: ConsumerState) {
+    async reopenAndAppend(state: ConsumerState) {
       const writer = await openLog({ ...options, format: 'json' }, state, telemetry);
-      await writer.append([entry(writer.point().seq + 1)]);
+      await writer.append([entry(writer.getPoint().seq + 1)]);
       await writer.close();
       const lines = (await readFile(log, 'utf8')).trimEnd().split('\n');
       const gaps = lines.map((line) => JSON.parse(line) as AuditEvent).filter(({ verb }) => verb === 'gap');
@@ -72,59 +72,59 @@ test('reports new numbering at the next start if the writer was killed before re
     [buildStartPoint(2, 'one'), buildConsumerState('one', 2), ['stream_went_back', '3-5']],
     [buildStartPoint(2, 'two'), buildConsumerState('two', 2), ['stream_recreated', '5-2']],
   ] as const) {
-    const { log, killedAfter, goOn } = await createFixture();
-    await killedAfter(async (writer) => {
+    const { log, runThenAbandon, reopenAndAppend } = await createFixture();
+    await runThenAbandon(async (writer) => {
       await writer.append([1, 2, 3, 4, 5].map(entry));
       await writer.startOver(startPoint);
     });
     assert.equal((await verifyLog(log, [])).fault, undefined);
-    assert.deepEqual(await goOn(state), [expected]);
+    assert.deepEqual(await reopenAndAppend(state), [expected]);
     assert.equal((await verifyLog(log, [])).fault, undefined);
     // The gap is reported only once.
-    assert.equal((await goOn(state)).length, 1);
+    assert.equal((await reopenAndAppend(state)).length, 1);
     assert.equal((await verifyLog(log, [])).fault, undefined);
   }
 });
 
 test('reports new numbering even if the log was moved away in the meantime', async () => {
-  const { log, killedAfter, goOn } = await createFixture();
-  await killedAfter(async (writer) => {
+  const { log, runThenAbandon, reopenAndAppend } = await createFixture();
+  await runThenAbandon(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
     await writer.startOver(buildStartPoint(0, 'one'));
   });
   await rm(log);
-  assert.deepEqual(await goOn(buildConsumerState('one', 0)), [['stream_went_back', '1-3']]);
+  assert.deepEqual(await reopenAndAppend(buildConsumerState('one', 0)), [['stream_went_back', '1-3']]);
   assert.equal((await verifyLog(log, [])).fault, undefined);
 });
 
 test('reports records before the first file at the next start if the writer was killed before reporting them', async () => {
-  const { goOn, log } = await createFixture();
+  const { reopenAndAppend, log } = await createFixture();
   const names = getLogFileNames(log);
   const { files } = await recoverLog(log, names, buildStartPoint(7, 'one'));
   await files.log.close();
   await files.journal.close();
-  assert.deepEqual(await goOn(buildConsumerState('one', 7)), [['before_this_file', '1-7']]);
-  assert.equal((await goOn(buildConsumerState('one', 7))).length, 1);
+  assert.deepEqual(await reopenAndAppend(buildConsumerState('one', 7)), [['before_this_file', '1-7']]);
+  assert.equal((await reopenAndAppend(buildConsumerState('one', 7))).length, 1);
 });
 
 test('reports no gap if a new file continues the numbering', async () => {
-  const { killedAfter, goOn } = await createFixture();
-  await killedAfter(async (writer) => {
+  const { runThenAbandon, reopenAndAppend } = await createFixture();
+  await runThenAbandon(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
     await writer.startOver(buildStartPoint(3, 'one'));
   });
-  assert.deepEqual(await goOn(buildConsumerState('one', 3)), []);
+  assert.deepEqual(await reopenAndAppend(buildConsumerState('one', 3)), []);
 });
 
 test('detects an unreported change in numbering, even across an empty file', async () => {
   for (const moved of [false, true]) {
-    const { log, killedAfter } = await createFixture();
-    await killedAfter(async (writer) => {
+    const { log, runThenAbandon } = await createFixture();
+    await runThenAbandon(async (writer) => {
       await writer.append([1, 2, 3].map(entry));
       await writer.startOver(buildStartPoint(0, 'one'));
     });
     if (moved) await rm(log);
-    await killedAfter((writer) => writer.append([entry(1)]));
+    await runThenAbandon((writer) => writer.append([entry(1)]));
     assert.equal((await verifyLog(log, [])).fault?.what, 'numbering_changed');
   }
 });

@@ -17,7 +17,7 @@ export type OpenLogOptions = {
   format: LogFormat;
   maxBytes: number;
   sync: boolean;
-  known?: StretchCache;
+  stretchCache?: StretchCache;
   /** Whether this process has written the log before. If the log then starts from nothing, it was deleted. */
   isReopened?: boolean;
   onRotated: (file: string) => void;
@@ -79,27 +79,27 @@ export async function openLog(
   const { files, found } = await recoverLog(path, names, base);
   const writer = createLogWriter(files, {
     ...options,
-    onReplaced: telemetry.replaced,
+    onReplaced: telemetry.fileReplaced,
     describeLoss: async (journal, size) => {
       const lost = await readLostLines(journal, size ?? 0);
       if (lost === undefined) return [];
       const gap = { reason: size === undefined ? 'file_gone' : 'file_shrank', ...lost } as const;
       telemetry.gapWritten({ backend: 'file', ...gap });
-      return [buildGapEntry(gap, writer.point(), format)];
+      return [buildGapEntry(gap, writer.getPoint(), format)];
     },
   });
-  const recoveredPoint = writer.point();
+  const recoveredPoint = writer.getPoint();
   telemetry.becameWriter(path, found, recoveredPoint.seq);
   const reportGap = async () => {
-    const gap = await findUnreportedGap(names, writer.point());
+    const gap = await findUnreportedGap(names, writer.getPoint());
     if (gap === undefined) return;
     if (options.isReopened && gap.reason === 'before_this_file') gap.reason = 'file_gone';
-    await writer.append([buildGapEntry(gap, { ...base, seq: writer.point().seq }, format)]);
+    await writer.append([buildGapEntry(gap, { ...base, seq: writer.getPoint().seq }, format)]);
     telemetry.gapWritten({ backend: 'file', ...gap });
   };
   try {
     await reportGap();
-    if (found === 'shrunk' || found === 'moved') await writer.noteLoss();
+    if (found === 'shrunk' || found === 'moved') await writer.recordLoss();
     if (recoveredPoint.stream !== created) {
       await writer.startOver(base);
       await reportGap();

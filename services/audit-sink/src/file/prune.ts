@@ -42,7 +42,7 @@ export async function pruneRotated(
   signal: AbortSignal,
   recordRemoval: (removal: RemovedRange) => Promise<void>,
 ): Promise<string[]> {
-  const rotated = await names.list();
+  const rotated = await names.listRotated();
   const expired = new Set(rotated.filter((file) => nowMs !== undefined && isExpired(file, retention, nowMs)));
   if (retention.maxBackups > 0) {
     for (const file of rotated.slice(0, Math.max(0, rotated.length - retention.maxBackups)))

@@ -49,7 +49,7 @@ async function prepare() {
       onReplaced: () => {},
       describeLoss: async () => [],
     });
-    const point = writer.point();
+    const point = writer.getPoint();
     await writer.append(seqs.map(buildEntry));
     await writer.close();
     return { found, point };

@@ -44,7 +44,7 @@ export async function recoverLog(
   await finishRotation(logPath, names);
   const journal = await readJournalEnd(names.journal);
   if (journal === undefined) {
-    const newest = (await names.list()).findLast((file) => file.journal !== undefined)?.journal;
+    const newest = (await names.listRotated()).findLast((file) => file.journal !== undefined)?.journal;
     const previousJournal = newest === undefined ? undefined : await readJournalEnd(newest);
     const point =
       previousJournal === undefined ? { ...initialPoint, head: CHAIN_START } : toChainPoint(previousJournal);
@@ -82,7 +82,7 @@ async function matchLogToJournal(
 
 /** Finishes a rotation that was killed after renaming the journal but before renaming the log. */
 async function finishRotation(logPath: string, names: LogFileNames): Promise<void> {
-  const newest = (await names.list()).at(-1);
+  const newest = (await names.listRotated()).at(-1);
   if (newest?.journal === undefined || newest.log !== undefined || newest.gz !== undefined) return;
   if ((await statInode(names.journal)) !== undefined) return;
   const [log, journal] = [await statInode(logPath), await readJournalEnd(newest.journal)];
@@ -95,7 +95,7 @@ async function finishRotation(logPath: string, names: LogFileNames): Promise<voi
     await handle.truncate(Math.min(log.size, end));
     await handle.sync();
   }
-  await rename(logPath, names.rotatedAt(newest.stamp));
+  await rename(logPath, names.getRotatedPath(newest.stamp));
   await syncFolder(names.dir);
 }
 
@@ -162,13 +162,13 @@ function buildForeignName(logPath: string): string {
  * @returns the new name, without the directory
  */
 export async function archiveJournal(names: LogFileNames, truncatedLog?: string): Promise<string> {
-  const rotated = await names.list();
+  const rotated = await names.listRotated();
   // A rotation that failed halfway, for example on a full disk, has already renamed the journal.
   if ((await statInode(names.journal)) === undefined) {
     return path.basename(rotated.findLast((file) => file.journal !== undefined)?.journal ?? '');
   }
-  const rotatedLog = names.rotatedAt(getNextRotationStamp(rotated, Date.now()));
-  const archived = names.journalOf(rotatedLog);
+  const rotatedLog = names.getRotatedPath(getNextRotationStamp(rotated, Date.now()));
+  const archived = names.getJournalPath(rotatedLog);
   await rename(names.journal, archived);
   if (truncatedLog !== undefined) await rename(truncatedLog, rotatedLog);
   await syncFolder(names.dir);

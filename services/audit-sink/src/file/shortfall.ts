@@ -20,7 +20,7 @@ const JOURNAL_SIZE_FACTOR = 1.15;
 export async function readRetentionShortfall(config: Limits & { logPath: string }): Promise<ShortfallVitals> {
   if (config.logPath === '-') return {};
   try {
-    const rotated = await getLogFileNames(config.logPath).list();
+    const rotated = await getLogFileNames(config.logPath).listRotated();
     const ages = rotated.map(({ stamp }) => (Date.now() - parseRotationStamp(stamp)) / DAY_MS);
     return predictRetentionShortfall(config, ages, (await stat(config.logPath)).size);
   } catch (error) {

@@ -51,25 +51,25 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   );
   const persister = createPersister(telemetry, () => {});
   const stream = { created: 'made', firstSeq: 26, lastSeq: 40, messages: 15, bytes: 0, maxBytes: 1 };
-  const bus = { consumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
+  const bus = { readConsumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
   const writeBatch = createBatchWriter(
     { format: 'json', acceptGapTo },
     { bus, names, persister, telemetry, publishDeadLetter: async () => {} },
   );
   return {
     persister,
-    take: async (...seqs: number[]) => {
+    write: async (...seqs: number[]) => {
       const verdicts = await writeBatch(writer, buildBatch(...seqs), new AbortController().signal);
       return verdicts.map(({ kind }) => kind);
     },
     /** Processes messages with explicit storage times. */
-    takeAt: async (...times: [seq: number, storedAtNs: number][]) => {
+    writeAt: async (...times: [seq: number, storedAtNs: number][]) => {
       const deliveries = times.map(([seq, time]) => buildDelivery(seq, time));
       return (await writeBatch(writer, deliveries, new AbortController().signal)).map(({ kind }) => kind);
     },
     written: () => readIds(log),
     /** Returns the IDs in the most recently rotated file. */
-    writtenBefore: async () => readIds((await names.list()).at(-1)?.log ?? ''),
+    writtenBefore: async () => readIds((await names.listRotated()).at(-1)?.log ?? ''),
   };
 }
 
@@ -81,40 +81,40 @@ async function readIds(log: string): Promise<string[]> {
 }
 
 test('messages redelivered out of order do not widen a hole', async () => {
-  const { take, persister, written } = await prepare(0);
+  const { write, persister, written } = await prepare(0);
   for (const seqs of [[26, 27, 28], [28], [30, 31]]) {
-    assert.ok((await take(...seqs)).every((kind) => kind === 'later'));
+    assert.ok((await write(...seqs)).every((kind) => kind === 'later'));
     assert.throws(persister.check, /^Error: records 21 to 25 are gone from the stream$/u);
   }
   assert.deepEqual(await written(), []);
 });
 
 test('accepting a larger gap than the real one loses no redelivered messages', async () => {
-  const { take, persister, written } = await prepare(40);
-  await take(30, 31);
-  await take(26, 27);
-  await take(28, 29, 30, 31);
+  const { write, persister, written } = await prepare(40);
+  await write(30, 31);
+  await write(26, 27);
+  await write(28, 29, 30, 31);
   persister.check();
   assert.deepEqual(await written(), ['gap 21-25', 'e26', 'e27', 'e28', 'e29', 'e30', 'e31']);
 });
 
 test('waits for messages that may still arrive', async () => {
-  const { take, persister, written } = await prepare(40, {
+  const { write, persister, written } = await prepare(40, {
     ackedSeq: 20,
     stream: { created: 'made', firstSeq: 21, lastSeq: 40, messages: 20, bytes: 0, maxBytes: 1 },
   });
-  assert.deepEqual(await take(23), ['later']);
+  assert.deepEqual(await write(23), ['later']);
   persister.check();
-  assert.deepEqual(await take(21, 22, 23), ['done', 'done', 'done']);
+  assert.deepEqual(await write(21, 22, 23), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['e21', 'e22', 'e23']);
 });
 
 test('does not mistake an old message for a new one after the clock is set back', async () => {
-  const { takeAt, written } = await prepare(0);
-  assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70]), ['done', 'done', 'done']);
+  const { writeAt, written } = await prepare(0);
+  assert.deepEqual(await writeAt([21, 5000], [22, 5001], [23, 70]), ['done', 'done', 'done']);
   // The acknowledgement was lost, so these are redelivered. Their timestamps look newer than the last record's, but
   // their sequence numbers are lower.
-  assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70], [24, 71]), [
+  assert.deepEqual(await writeAt([21, 5000], [22, 5001], [23, 70], [24, 71]), [
     'done',
     'done',
     'done',
@@ -124,12 +124,12 @@ test('does not mistake an old message for a new one after the clock is set back'
 });
 
 test('detects a stream that lost its latest messages from the times of its reused numbers', async () => {
-  const { takeAt, written, writtenBefore } = await prepare(0);
-  await takeAt([21, 5000], [22, 5001], [23, 5002]);
-  assert.deepEqual(await takeAt([22, 900], [23, 901]), ['done', 'done']);
+  const { writeAt, written, writtenBefore } = await prepare(0);
+  await writeAt([21, 5000], [22, 5001], [23, 5002]);
+  assert.deepEqual(await writeAt([22, 900], [23, 901]), ['done', 'done']);
   assert.deepEqual(await writtenBefore(), ['e21', 'e22', 'e23']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23']);
   // These sequence numbers were reused, so they are matched against their latest use.
-  assert.deepEqual(await takeAt([22, 900], [23, 901], [24, 902]), ['done', 'done', 'done']);
+  assert.deepEqual(await writeAt([22, 900], [23, 901], [24, 902]), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23', 'e24']);
 });

@@ -18,7 +18,7 @@ export type BatchWriterOptions = {
 };
 
 type Deps = {
-  bus: Pick<Bus, 'consumerState'>;
+  bus: Pick<Bus, 'readConsumerState'>;
   consumer?: ConsumerDefinition;
   names: LogFileNames;
   publishDeadLetter: PublishDeadLetter;
@@ -45,13 +45,13 @@ export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
     signal: AbortSignal,
   ): Promise<readonly MessageVerdict[]> => {
     await startOverIfRenumbered(writer, batch, options, deps, signal);
-    const plan = planBatch(batch, writer.point(), { ...options, seen });
-    await publishPoison(plan, publishDeadLetter, writer.point().stream);
+    const plan = planBatch(batch, writer.getPoint(), { ...options, seen });
+    await publishPoison(plan, publishDeadLetter, writer.getPoint().stream);
     if (plan.entries.length > 0) await persister.persist(() => writer.append(plan.entries), signal);
     reportBatch(telemetry, batch, plan);
     if (plan.hole === undefined) {
       openHole = undefined;
-      persister.refuse(undefined);
+      persister.setBlockingHole(undefined);
       return batch.map(() => DONE);
     }
     const { from } = plan.hole;
@@ -60,9 +60,9 @@ export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
     openHole.to = Math.min(openHole.to, plan.hole.to);
     const isOverdue = performance.now() - openHole.sinceMs > HOLE_WAIT_MS;
     const lostRange =
-      findLostRange(openHole, await bus.consumerState(consumer)) ?? (isOverdue ? openHole : undefined);
+      findLostRange(openHole, await bus.readConsumerState(consumer)) ?? (isOverdue ? openHole : undefined);
     if (lostRange !== undefined) {
-      if (lostRange.to > options.acceptGapTo) persister.refuse(lostRange);
+      if (lostRange.to > options.acceptGapTo) persister.setBlockingHole(lostRange);
       else await acceptGap(writer, lostRange, options, deps, signal);
     }
     const retryLater: MessageVerdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
@@ -87,13 +87,13 @@ async function startOverIfRenumbered(
   { names, persister, telemetry }: Deps,
   signal: AbortSignal,
 ): Promise<void> {
-  const point = writer.point();
+  const point = writer.getPoint();
   const first = await findReusedSequence(batch, point, createStoredTimesReader(names));
   if (first === undefined) return;
   const position = { stream: point.stream, seq: first.seq - 1, storedAtNs: first.storedAtNs - 1n };
   const gap = { reason: 'stream_went_back', from: first.seq, to: point.seq, count: 0 } as const;
   await persister.persist(async () => {
-    if (writer.point().seq !== position.seq) await writer.startOver(position);
+    if (writer.getPoint().seq !== position.seq) await writer.startOver(position);
     await writer.append([buildGapEntry(gap, position, format)]);
   }, signal);
   telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
@@ -107,16 +107,16 @@ async function acceptGap(
   signal: AbortSignal,
 ): Promise<void> {
   const gap = { reason: 'lost_from_stream', from, to, count: to - from + 1 } as const;
-  const entry = buildGapEntry(gap, { ...writer.point(), seq: to }, format);
+  const entry = buildGapEntry(gap, { ...writer.getPoint(), seq: to }, format);
   await persister.persist(() => writer.append([entry]), signal);
   telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
 }
 
 function reportBatch(telemetry: Telemetry, batch: readonly Delivery[], { counts, poison }: BatchPlan): void {
-  telemetry.counted(BACKEND_NAME, 'taken', counts.taken);
-  telemetry.counted(BACKEND_NAME, 'again', counts.again);
-  telemetry.counted(BACKEND_NAME, 'filtered', counts.filtered);
+  telemetry.countEvents(BACKEND_NAME, 'taken', counts.taken);
+  telemetry.countEvents(BACKEND_NAME, 'again', counts.again);
+  telemetry.countEvents(BACKEND_NAME, 'filtered', counts.filtered);
   const [oldest] = batch;
   if (oldest === undefined || counts.taken + poison.length === 0) return;
-  telemetry.batchTaken(BACKEND_NAME, batch.length, Date.now() - Number(oldest.storedAtNs / 1_000_000n));
+  telemetry.batchProcessed(BACKEND_NAME, batch.length, Date.now() - Number(oldest.storedAtNs / 1_000_000n));
 }

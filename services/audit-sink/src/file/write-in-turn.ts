@@ -26,8 +26,8 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
     return result;
   };
   return {
-    inTurn: runExclusive,
-    idle: () => queueTail,
+    runExclusive,
+    waitUntilIdle: () => queueTail,
     /**
      * Retries until the work succeeds. The sink holds on to the messages in the meantime, so they stay in order.
      * @throws if the signal aborts or the lock is lost
@@ -36,7 +36,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
       for (let failures = 1; ; failures += 1) {
         try {
           await runExclusive(work);
-          if (failure !== undefined) telemetry.backendWorks(BACKEND_NAME);
+          if (failure !== undefined) telemetry.backendRecovered(BACKEND_NAME);
           failure = undefined;
           return;
         } catch (error) {
@@ -51,12 +51,12 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
       }
     },
     /** Reports a hole that blocks writing until an operator accepts it. Pass undefined to clear it. */
-    refuse(hole: SequenceHole | undefined) {
+    setBlockingHole(hole: SequenceHole | undefined) {
       const reason = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
       if (hole !== undefined && reason !== refusal) {
         telemetry.gapRefused({ backend: BACKEND_NAME, from: hole.from, to: hole.to });
       }
-      if (hole === undefined && refusal !== undefined) telemetry.backendWorks(BACKEND_NAME);
+      if (hole === undefined && refusal !== undefined) telemetry.backendRecovered(BACKEND_NAME);
       refusal = reason;
     },
     check() {

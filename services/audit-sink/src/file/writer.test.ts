@@ -89,7 +89,7 @@ test('rotates at the size limit without splitting a line, and gives an oversized
     contents.every((content) => content.endsWith('\n') && (content.length <= 50 || content === `${long}\n`)),
   );
   assert.deepEqual(
-    (await names.list()).map((file) => file.log),
+    (await names.listRotated()).map((file) => file.log),
     rotated,
   );
   await writer.close();
@@ -135,7 +135,7 @@ test('retries starting a new numbering if its first log cannot be created', asyn
   await writer.startOver(start);
   await writer.append([buildEntry(1)]);
   assert.equal(readFileSync(log, 'utf8'), 'line 1\n');
-  assert.equal(writer.point().stream, 'made again');
+  assert.equal(writer.getPoint().stream, 'made again');
   await writer.close();
 });
 

@@ -20,7 +20,7 @@ export type LogWriterOptions = {
   /** Whether `append` syncs the log and the journal to disk before it returns. */
   sync: boolean;
   /** The search cache, which is told where routine records are written. */
-  known?: StretchCache;
+  stretchCache?: StretchCache;
   onRotated: (file: string) => void;
   /** Called when another program has moved, deleted, truncated or appended to the log. */
   onReplaced: (change: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
@@ -33,7 +33,7 @@ export type LogWriterOptions = {
 
 /** The only writer of a log. Calls must not overlap. */
 export type LogWriter = {
-  point(): ChainPoint;
+  getPoint(): ChainPoint;
   /**
    * Writes the entries, removing each from the array once it is written, so that a retry after an error continues with
    * the rest.
@@ -42,7 +42,7 @@ export type LogWriter = {
   /** Starts a new file at the given stream position, for when the stream's sequence numbers have been reset. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
   /** Records the lines that were lost from a log that was truncated or missing at startup. */
-  noteLoss(): Promise<void>;
+  recordLoss(): Promise<void>;
   /** Checks that the log is still at its path, and starts a new file if it is not. */
   reopen(): Promise<void>;
   close(): Promise<void>;
@@ -53,18 +53,18 @@ type State = {
   /** Set if a write failed halfway, so that anything past `end` must be discarded. */
   torn: boolean;
   /** Gap records about the file itself, which are written before anything else. */
-  notes: LogEntry[];
+  pendingGaps: LogEntry[];
   /** Set when the old files are closed but the new ones could not be created, for example on a full disk. */
-  beginNext?: (() => Promise<void>) | undefined;
+  openNextFile?: (() => Promise<void>) | undefined;
 };
 
 export function createLogWriter(openFiles: OpenFiles, options: LogWriterOptions): LogWriter {
-  const state: State = { files: openFiles, torn: false, notes: [] };
+  const state: State = { files: openFiles, torn: false, pendingGaps: [] };
   const append = async (entries: LogEntry[]) => {
-    while (entries.length + state.notes.length > 0) {
+    while (entries.length + state.pendingGaps.length > 0) {
       await reopen(state, options);
       const { end } = state.files;
-      const queue = state.notes.length > 0 ? state.notes : entries;
+      const queue = state.pendingGaps.length > 0 ? state.pendingGaps : entries;
       const fittingCount = countEntriesThatFit(queue, options.maxBytes - end);
       if (fittingCount === 0 && end > 0) {
         await rotate(state, options, state.files.point);
@@ -76,11 +76,11 @@ export function createLogWriter(openFiles: OpenFiles, options: LogWriterOptions)
     }
   };
   return {
-    point: () => state.files.point,
+    getPoint: () => state.files.point,
     append,
     reopen: () => reopen(state, options),
     startOver: (point) => rotate(state, options, { ...point, head: state.files.point.head }),
-    async noteLoss() {
+    async recordLoss() {
       await collectLoss(state, options);
       await append([]);
     },
@@ -89,7 +89,7 @@ export function createLogWriter(openFiles: OpenFiles, options: LogWriterOptions)
 }
 
 async function reopen(state: State, options: LogWriterOptions): Promise<void> {
-  await state.beginNext?.();
+  await state.openNextFile?.();
   const fileOnDisk = await statInode(options.path);
   const { log, inode, end, point } = state.files;
   if (fileOnDisk?.inode !== inode || fileOnDisk.size < end) {
@@ -110,10 +110,10 @@ async function reopen(state: State, options: LogWriterOptions): Promise<void> {
 
 async function rotate(state: State, options: LogWriterOptions, point: ChainPoint): Promise<void> {
   const { names } = options;
-  await state.beginNext?.();
+  await state.openNextFile?.();
   if (state.torn) await truncatePartialWrite(state.files);
-  const rotated = names.rotatedAt(getNextRotationStamp(await names.list(), Date.now()));
-  const journal = names.journalOf(rotated);
+  const rotated = names.getRotatedPath(getNextRotationStamp(await names.listRotated(), Date.now()));
+  const journal = names.getJournalPath(rotated);
   // Rename the journal first, so that the next start can recognize and finish an interrupted rotation.
   await rename(names.journal, journal);
   await rename(options.path, rotated);
@@ -132,28 +132,28 @@ async function startNextFile(
   const previousStats = { log: await state.files.log.stat(), journal: await state.files.journal.stat() };
   // Close first, because a deleted log frees its disk space only once it is closed.
   await closeFiles(state.files);
-  state.beginNext = async () => {
+  state.openNextFile = async () => {
     state.files = await startNewLog(options.path, options.names, point, previous);
     state.torn = false;
-    state.beginNext = undefined;
+    state.openNextFile = undefined;
     await onStarted();
     await inheritFileMode(state.files.log, previousStats.log);
     await inheritFileMode(state.files.journal, previousStats.journal);
   };
-  await state.beginNext();
+  await state.openNextFile();
 }
 
 async function collectLoss(state: State, { names, describeLoss }: LogWriterOptions): Promise<void> {
   const journal = path.join(names.dir, state.files.previous);
   const remainingLog = await statInode(journal.slice(0, -path.extname(journal).length));
-  state.notes.push(...(await describeLoss(journal, remainingLog?.size)));
+  state.pendingGaps.push(...(await describeLoss(journal, remainingLog?.size)));
 }
 
 /** @returns false if the log has been deleted, in which case the chunk does not count as written */
 async function writeChunk(
   state: State,
   chunk: LogChunk,
-  { sync, known }: LogWriterOptions,
+  { sync, stretchCache }: LogWriterOptions,
 ): Promise<boolean> {
   const { files } = state;
   const { log, journal, end, journalEnd } = files;
@@ -178,8 +178,8 @@ async function writeChunk(
   };
   state.torn = false;
   // A new log may reuse the inode of a removed one.
-  if (end === 0) known?.set(files.inode, []);
-  if (known !== undefined) recordStretches(known, files.inode, chunk.stretches);
+  if (end === 0) stretchCache?.set(files.inode, []);
+  if (stretchCache !== undefined) recordStretches(stretchCache, files.inode, chunk.stretches);
   return true;
 }
 

@@ -75,28 +75,28 @@ export function parseEventList({ text: body, slimmed }: SlimList, cluster: strin
   const list = parseOrNormalize(text, isUtf8(body));
   const items = requireListItems(list.value);
   const extraAnnotations = { [AUDIT_CLUSTER]: cluster };
-  if (!list.normalised)
+  if (!list.normalized)
     return items.map((item, index) => ingestItem(item as Value, extraAnnotations, slimmed.has(index)));
   // Normalize only the offending events, and keep the others exactly as they are.
   return sliceEventListItems(text).map((item, index) => {
-    const { value, normalised } = parseOrNormalize(item, true);
+    const { value, normalized } = parseOrNormalize(item, true);
     return ingestItem(
       value,
-      normalised ? { ...extraAnnotations, 'colonnade/normalised': 'true' } : extraAnnotations,
+      normalized ? { ...extraAnnotations, 'colonnade/normalised': 'true' } : extraAnnotations,
       slimmed.has(index),
     );
   });
 }
 
 /** @throws ColonnadeError `bad_request` if the text is not JSON */
-function parseOrNormalize(text: string, utf8: boolean): { value: Value; normalised: boolean } {
+function parseOrNormalize(text: string, utf8: boolean): { value: Value; normalized: boolean } {
   if (!utf8) throw new ColonnadeError('bad_request', 'not valid JSON: invalid_utf8');
   try {
-    return { value: parseValue(text, { maxDepth: MAX_DEPTH }), normalised: false };
+    return { value: parseValue(text, { maxDepth: MAX_DEPTH }), normalized: false };
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     if (NORMALIZABLE_CODES.has(error.code))
-      return { value: normalizeValue(parseLoosely(text), MAX_DEPTH), normalised: true };
+      return { value: normalizeValue(parseLoosely(text), MAX_DEPTH), normalized: true };
     throw new ColonnadeError('bad_request', `not valid JSON: ${error.code}`, { cause: error });
   }
 }

@@ -93,12 +93,12 @@ export async function startIngest(
       validateRequest(request, options.credentials, activeRequests);
       const items = parseEventList(await readBody(request, options.maxBodyBytes), parseClusterName(request));
       sendJson(response, 200, await storeItems(deps.bus, items, deps.telemetry));
-      deps.telemetry.ingestAnswered(200);
+      deps.telemetry.ingestResponded(200);
     } catch (cause) {
       if (request.errored !== null) return deps.telemetry.ingestAborted(parseClusterName(request));
       const error = toColonnadeError(cause);
       const status = STATUS_BY_CODE[error.code] ?? 500;
-      deps.telemetry.ingestAnswered(status);
+      deps.telemetry.ingestResponded(status);
       deps.telemetry.ingestFailed(error, status);
       // Close the connection, or the unread part of the body would tie it up.
       if (!request.complete) response.setHeader('connection', 'close');

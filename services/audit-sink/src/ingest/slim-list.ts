@@ -15,7 +15,7 @@ type ListSlimmer = {
 };
 
 /** A run of bytes: either an event's body or the text between two bodies. */
-type Segment = { parts: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
+type Segment = { chunks: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
 
 const BODY_FIELDS: ReadonlySet<string> = new Set(['requestObject', 'responseObject']);
 const MAX_KEY_LENGTH = 'responseObject'.length;
@@ -37,14 +37,14 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
   const segments: Segment[] = [];
   let keptBytes = 0;
   const startSegment = (event?: number): Segment => {
-    const segment: Segment = { parts: [], bytes: 0, event, isDropped: false };
+    const segment: Segment = { chunks: [], bytes: 0, event, isDropped: false };
     segments.push(segment);
     return segment;
   };
   let current = startSegment();
   const appendChunk = (chunk: Buffer) => {
     if (current.isDropped || chunk.length === 0) return;
-    current.parts.push(chunk);
+    current.chunks.push(chunk);
     current.bytes += chunk.length;
     keptBytes += chunk.length;
     if (keptBytes > maxBytes) keptBytes -= dropLargest(segments, keptBytes - maxBytes * TARGET_FILL);
@@ -69,7 +69,7 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
       const slimmed = segments.flatMap(({ isDropped, event }) =>
         isDropped && event !== undefined ? [event] : [],
       );
-      return { text: Buffer.concat(segments.flatMap(({ parts }) => parts)), slimmed: new Set(slimmed) };
+      return { text: Buffer.concat(segments.flatMap(({ chunks }) => chunks)), slimmed: new Set(slimmed) };
     },
   };
 }
@@ -81,7 +81,7 @@ function dropLargest(segments: readonly Segment[], bytesToFree: number): number 
   for (const body of bodies.sort((a, b) => b.bytes - a.bytes)) {
     if (freedBytes >= bytesToFree) break;
     freedBytes += body.bytes - DROPPED.length;
-    Object.assign(body, { parts: [DROPPED], bytes: DROPPED.length, isDropped: true });
+    Object.assign(body, { chunks: [DROPPED], bytes: DROPPED.length, isDropped: true });
   }
   return freedBytes;
 }

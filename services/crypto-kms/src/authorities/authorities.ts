@@ -13,7 +13,7 @@ export type CaSigner = { authority: Authority; root: CaRoot };
 export type Authorities = {
   list(): Promise<Authority[]>;
   /** @throws ColonnadeError `unprocessable` if there is no such CA */
-  signer(name: string): Promise<CaSigner>;
+  getSigner(name: string): Promise<CaSigner>;
   /** @throws ColonnadeError `already_exists` | `conflict` */
   create(request: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
   /**
@@ -26,16 +26,16 @@ export type Authorities = {
 /** @param store undefined if there is no root key */
 export function createAuthorities(
   store: AuthorityStore | undefined,
-  keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,
+  keyring: Pick<Keyring, 'refresh' | 'hasRootKeyChanged'> | undefined,
   thread: KeyThread,
 ): Authorities {
   const find = async (name: string) => (await store?.read())?.find((authority) => authority.name === name);
-  const generateRoot = (name: string) => thread.make('root', { name, validMs: ROOT_VALID_MS });
+  const generateRoot = (name: string) => thread.generate('root', { name, validMs: ROOT_VALID_MS });
   const add = async (authority: DecryptedAuthority): Promise<boolean> => {
     if (store === undefined || keyring === undefined)
       throw new ColonnadeError('conflict', 'a CA needs a keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
     await keyring.refresh();
-    if (keyring.isMoved())
+    if (keyring.hasRootKeyChanged())
       throw new ColonnadeError(
         'conflict',
         'the root key has changed: restart every crypto-kms with the new one',
@@ -53,7 +53,7 @@ export function createAuthorities(
   };
   return {
     list: async () => (await store?.read())?.map(toAuthorityView) ?? [],
-    async signer(name) {
+    async getSigner(name) {
       const authority = await find(name);
       if (authority !== undefined)
         return { authority: toAuthorityView(authority), root: authority.roots[0] as CaRoot };

@@ -53,7 +53,7 @@ export const KEY_PAIR_GENERATORS = {
     const [first = ''] = names;
     const signer = await getCachedSigner(root);
     const cert = await x509.X509CertificateGenerator.create({
-      ...buildCommonCertFields(validMs, signer.endMs),
+      ...buildCommonCertFields(validMs, signer.expiresAtMs),
       subject: [{ O: [ca] }, ...(first.length > COMMON_NAME_LENGTH ? [] : [{ CN: [first] }])],
       issuer: signer.name,
       signingKey: signer.key,
@@ -91,7 +91,7 @@ async function readSigner({ cert, secret }: CaRoot) {
   return {
     name,
     key,
-    endMs: notAfter.getTime(),
+    expiresAtMs: notAfter.getTime(),
     keyId: await x509.AuthorityKeyIdentifierExtension.create(publicKey),
   };
 }

@@ -20,19 +20,19 @@ const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 /** Creates the value generator for one request. It reads each CA only once. */
 export function createRecipeGenerator(
   thread: KeyThread,
-  authorities: Pick<Authorities, 'signer'>,
+  authorities: Pick<Authorities, 'getSigner'>,
 ): RecipeGenerator {
   const signers = new Map<string, Promise<CaSigner>>();
   return async (recipe, context) => {
     if (recipe.type === 'password')
       return Array.from({ length: recipe.length ?? 32 }, () => ALPHABET[randomInt(ALPHABET.length)]).join('');
-    if (recipe.type === 'ssh-key') return await thread.make('sshKey', null);
+    if (recipe.type === 'ssh-key') return await thread.generate('sshKey', null);
     const { ca, valid = DEFAULT_CERTIFICATE_LIFETIME } = recipe;
-    const signer = signers.get(ca) ?? authorities.signer(ca);
+    const signer = signers.get(ca) ?? authorities.getSigner(ca);
     signers.set(ca, signer);
     const { authority, root } = await signer;
     const names = resolveCertificateNames(authority, recipe.names, context);
-    const pair = await thread.make('certificate', { ca, root, names, validMs: parseDurationMs(valid) });
+    const pair = await thread.generate('certificate', { ca, root, names, validMs: parseDurationMs(valid) });
     return { ...pair, ca: authority.bundle };
   };
 }

@@ -8,7 +8,7 @@ export type KeyWorkerReply = { id: number; made?: unknown; error?: unknown };
 
 export type KeyThread = AsyncDisposable & {
   /** @throws ColonnadeError `internal` */
-  make<Kind extends keyof Generators>(
+  generate<Kind extends keyof Generators>(
     kind: Kind,
     params: Parameters<Generators[Kind]>[0],
   ): Promise<Awaited<ReturnType<Generators[Kind]>>>;
@@ -37,7 +37,7 @@ export function createKeyThread(): KeyThread {
     return newWorker;
   };
   return {
-    async make(kind, params) {
+    async generate(kind, params) {
       const id = ++lastId;
       worker ??= start();
       worker.postMessage({ id, kind, asked: params } satisfies KeyWorkerRequest);

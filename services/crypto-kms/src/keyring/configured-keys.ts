@@ -46,7 +46,7 @@ export async function openKeys(
     name: PILLARS_KEY,
     root,
     oldRoot,
-    first: kek,
+    initialKek: kek,
     prepublishMs: config.keyPrepublishS * 1000,
   });
   telemetry.keyLoaded(keyring.active().kid);
@@ -78,7 +78,7 @@ async function loadRootKey(
   prefix: string,
   { command, ...source }: KeySource & { command: string | undefined },
 ): Promise<{ key: RootKey | undefined; warning?: string | undefined }> {
-  const names = { what: 'root key', file: `${prefix}_FILE`, base64: `${prefix}_B64` };
+  const names = { label: 'root key', file: `${prefix}_FILE`, base64: `${prefix}_B64` };
   if (command === undefined) {
     const key = loadKey(source, names);
     return { key: key === undefined ? undefined : toRootKey(key) };
@@ -91,16 +91,16 @@ async function loadRootKey(
   // Don't let `toKey` suggest generating a key, because a new one wouldn't decrypt anything.
   if (bytes?.length !== KEY_BYTES)
     throw misconfigured(`${setting} must print the base64 of ${KEY_BYTES} bytes, and nothing else`);
-  return { key: toRootKey(toKey(bytes, setting, names.what)), warning };
+  return { key: toRootKey(toKey(bytes, setting, names.label)), warning };
 }
 
 const GENERATE_KEY_HINT = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;
 
 /** The source of a 32-byte key: a file or a base64 string. */
 type KeySource = { file?: string | undefined; base64?: string | undefined };
-type KeyNames = { what: string; file: string; base64: string };
+type KeyNames = { label: string; file: string; base64: string };
 
-const KEK_NAMES = { what: 'KEK', file: 'PILLARS_KEK_FILE', base64: 'PILLARS_KEK_B64' };
+const KEK_NAMES = { label: 'KEK', file: 'PILLARS_KEK_FILE', base64: 'PILLARS_KEK_B64' };
 
 /**
  * Loads the KEK from a file (base64 or 32 raw bytes), or from a base64 string like Salt.Box's `pillars_kek_b64`.
@@ -119,8 +119,8 @@ export function loadKek({ kid, ...source }: KeySource & { kid: string }): Kek | 
 function loadKey(source: KeySource, names: KeyNames): KeyObject | undefined {
   if (source.file !== undefined && source.base64 !== undefined)
     throw misconfigured(`${names.file} and ${names.base64} are both set; set one`);
-  if (source.file !== undefined) return toKey(readKeyFile(source.file, names.file), names.file, names.what);
-  if (source.base64 !== undefined) return toKey(decodeBase64(source.base64), names.base64, names.what);
+  if (source.file !== undefined) return toKey(readKeyFile(source.file, names.file), names.file, names.label);
+  if (source.base64 !== undefined) return toKey(decodeBase64(source.base64), names.base64, names.label);
   return undefined;
 }
 

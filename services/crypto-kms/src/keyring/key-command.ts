@@ -4,10 +4,14 @@ import { text } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
 import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S, redactStderrTail } from '@colonnade/keyring';
 
-type Options = { limitS?: number | undefined; env?: Readonly<Record<string, string>>; signal?: AbortSignal };
+type Options = {
+  timeoutS?: number | undefined;
+  env?: Readonly<Record<string, string>>;
+  signal?: AbortSignal;
+};
 
-/** `ending` is the exit code or the signal. */
-type KeyCommandResult = { ending: number | string; printed: string; errors: string };
+/** `exitStatus` is the exit code or the signal. */
+type KeyCommandResult = { exitStatus: number | string; stdout: string; stderr: string };
 
 /**
  * Runs a command with `sh -c` and returns the key that it prints, along with any warning.
@@ -19,9 +23,9 @@ export async function runKeyCommand(
   setting: string,
   timeoutS?: number,
 ): Promise<{ printed: string; warning: string | undefined }> {
-  const { ending, printed, errors } = await tryKeyCommand(command, setting, { limitS: timeoutS });
-  if (ending === 0) return { printed, warning: findKeyWarning(errors) };
-  throw new ColonnadeError('misconfigured', `${setting} ${describeKeyCommandFailure(ending, errors)}`);
+  const { exitStatus, stdout, stderr } = await tryKeyCommand(command, setting, { timeoutS });
+  if (exitStatus === 0) return { printed: stdout, warning: findKeyWarning(stderr) };
+  throw new ColonnadeError('misconfigured', `${setting} ${describeKeyCommandFailure(exitStatus, stderr)}`);
 }
 
 /**
@@ -31,7 +35,7 @@ export async function runKeyCommand(
 export async function tryKeyCommand(
   command: string,
   setting: string,
-  { limitS = KEY_COMMAND_TIMEOUT_S, env, signal: stopSignal }: Options,
+  { timeoutS = KEY_COMMAND_TIMEOUT_S, env, signal: stopSignal }: Options,
 ): Promise<KeyCommandResult> {
   // Use a separate process group, so that a timeout kills the whole pipeline.
   const child = spawn('/bin/sh', ['-c', command], {
@@ -39,7 +43,7 @@ export async function tryKeyCommand(
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...env },
   });
-  const timeout = AbortSignal.timeout(limitS * 1000);
+  const timeout = AbortSignal.timeout(timeoutS * 1000);
   const [[code, exitSignal], stdout, stderr] = await Promise.all([
     once(child, 'close', { signal: stopSignal ? AbortSignal.any([timeout, stopSignal]) : timeout }),
     text(child.stdout),
@@ -49,9 +53,9 @@ export async function tryKeyCommand(
       throw new ColonnadeError('misconfigured', `${setting} did not start: ${error.message}`);
     killGroup(Number(child.pid));
     stopSignal?.throwIfAborted();
-    throw new ColonnadeError('misconfigured', `${setting} did not finish within ${limitS} s`);
+    throw new ColonnadeError('misconfigured', `${setting} did not finish within ${timeoutS} s`);
   });
-  return { ending: code ?? exitSignal, printed: stdout.trim(), errors: stderr };
+  return { exitStatus: code ?? exitSignal, stdout: stdout.trim(), stderr };
 }
 
 /** Finds the line in which a command warns of a problem that doesn't yet make it fail. */

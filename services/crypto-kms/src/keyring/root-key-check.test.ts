@@ -34,7 +34,7 @@ async function prepare(t: TestContext) {
     assert.ok(check);
     return async () => {
       await check.run(t.signal);
-      return `${check.last().state}: ${check.last().cause}`;
+      return `${check.getLastReport().state}: ${check.getLastReport().cause}`;
     };
   }
   await setScript(WORKING_SCRIPT);
@@ -65,7 +65,7 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
 test('reports a warning from startup without running the command again', async (t) => {
   const { behave, open, countRuns } = await prepare(t);
   await behave(`${WORKING_SCRIPT}; echo 'root key warning: expires soon' >&2`);
-  const last = (await open())?.last();
+  const last = (await open())?.getLastReport();
   assert.deepEqual([last?.state, last?.cause, await countRuns()], ['warning', 'expires soon', 1]);
 });
 

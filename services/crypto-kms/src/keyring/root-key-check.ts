@@ -19,7 +19,7 @@ type Result = Omit<Report, 'at_ms'>;
 type KeyCommand = { name: string; command: string; root: RootKey };
 
 export type RootKeyCheck = {
-  last(): Report;
+  getLastReport(): Report;
   /** @throws ColonnadeError if the shared state is unavailable */
   run(signal: AbortSignal): Promise<void>;
 };
@@ -75,7 +75,7 @@ export async function openRootKeyCheck(
   }
 
   if (warning !== undefined) report({ state: 'warning', cause: warning });
-  return { last: () => lastReport, run };
+  return { getLastReport: () => lastReport, run };
 }
 
 /** Stops at the first failure, because the next command probably uses the same PIN. */
@@ -94,16 +94,16 @@ async function checkAll(commands: readonly KeyCommand[], signal: AbortSignal): P
 
 async function check({ name, command, root }: KeyCommand, signal: AbortSignal): Promise<Result> {
   const env = { RETRY_EXIT_CODE: String(RETRY_EXIT_CODE) };
-  const { ending, printed, errors } = await tryKeyCommand(command, name, { env, signal });
-  if (ending !== 0) {
-    const cause = `${name} ${describeKeyCommandFailure(ending, errors)}`;
-    return { state: ending === RETRY_EXIT_CODE ? 'failed' : 'paused', cause };
+  const { exitStatus, stdout, stderr } = await tryKeyCommand(command, name, { env, signal });
+  if (exitStatus !== 0) {
+    const cause = `${name} ${describeKeyCommandFailure(exitStatus, stderr)}`;
+    return { state: exitStatus === RETRY_EXIT_CODE ? 'failed' : 'paused', cause };
   }
   // A pipeline such as `hsm-tool | base64` exits with 0 even after a wrong PIN, so this isn't safe to repeat either.
-  if (!decodeBase64(printed)?.equals(root.key.export())) {
+  if (!decodeBase64(stdout)?.equals(root.key.export())) {
     const message = `${name} no longer prints the key that crypto-kms started with`;
-    return { state: 'paused', cause: [message, redactStderrTail(errors)].filter(Boolean).join(': ') };
+    return { state: 'paused', cause: [message, redactStderrTail(stderr)].filter(Boolean).join(': ') };
   }
-  const warning = findKeyWarning(errors);
+  const warning = findKeyWarning(stderr);
   return warning === undefined ? OK : { state: 'warning', cause: warning };
 }

@@ -15,7 +15,7 @@ test('routine changes to the state are not losses, but a regenerated key and a d
   await using dir = await tempDir('needed');
   const root = makeRoot();
   const { state, listFiles } = watchStateFolder(dir.path, root);
-  const listProblems = () => listFiles().flatMap((file) => file.findFault() ?? []);
+  const listProblems = () => listFiles().flatMap((file) => file.findProblem() ?? []);
   const add = (name: string) => {
     state.open(path.dirname(name));
     return state.create(name, z.object({}), {});
@@ -36,7 +36,7 @@ test('routine changes to the state are not losses, but a regenerated key and a d
   assert.deepEqual(listProblems(), []);
 
   await state.remove('authorities/web.000002.json');
-  rmSync(state.place('keyring/pillars'), { recursive: true });
+  rmSync(state.locate('keyring/pillars'), { recursive: true });
   await openKeyring({ ...options, nowMs: () => 2 });
   assert.deepEqual(listProblems().sort(), ['holds a different key', 'is missing', 'is missing']);
 });
@@ -44,7 +44,7 @@ test('routine changes to the state are not losses, but a regenerated key and a d
 test('a folder that is written back has the changes made since the last check', async () => {
   await using dir = await tempDir('needed');
   const { state, listFiles } = watchStateFolder(dir.path, makeRoot());
-  const findLost = () => listFiles().filter((file) => file.findFault() !== undefined);
+  const findLost = () => listFiles().filter((file) => file.findProblem() !== undefined);
   const zEntry = z.object({ deleted: z.boolean().optional() });
   const groups = ['readers', 'revoked', 'sign-ins'];
   for (const group of groups) state.open(group);
@@ -67,7 +67,7 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   const [kekFile, rootKeyFile] = [path.join(dir.path, 'kek'), path.join(dir.path, 'root')];
   for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
   const list = trackFileCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
-  const listProblems = () => list().flatMap((file) => file.findFault() ?? []);
+  const listProblems = () => list().flatMap((file) => file.findProblem() ?? []);
   assert.deepEqual(listProblems(), []);
   rmSync(kekFile);
   assert.deepEqual(listProblems(), ['is missing']);

@@ -43,7 +43,7 @@ export function watchStateFolder(
   const listRules = (find: (pattern: string) => string[]) =>
     kinds.flatMap(([pattern, buildRule]) =>
       find(pattern)
-        .map(folder.place)
+        .map(folder.locate)
         .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...buildRule(file) })),
     );
   const copies = trackFileCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));

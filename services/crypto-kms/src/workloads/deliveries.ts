@@ -12,7 +12,7 @@ import { checkAudience, type IdentityDeps, toAuditUser } from './routes.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
 type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
-  signing: Pick<SigningKeys, 'signer'>;
+  signing: Pick<SigningKeys, 'getSigner'>;
   mac: Mac;
 };
 
@@ -32,7 +32,7 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
     return guard(request, runAudited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
-      await signing.signer(algorithm ?? 'EdDSA');
+      await signing.getSigner(algorithm ?? 'EdDSA');
       return { audience, algorithm, permit: computePermit(mac, message) };
     });
   });

@@ -31,7 +31,7 @@ export type HostKeys = {
    * Exchanges a one-time token for a key. Retrying with the same secret is allowed.
    * @throws ColonnadeError `unauthorized`
    */
-  enrol(token: string, secret: string): Promise<Host>;
+  enroll(token: string, secret: string): Promise<Host>;
   /**
    * Lets a host present a platform's tokens instead of a secret.
    * @returns the prefix for its keys
@@ -68,7 +68,7 @@ export function openHostKeys(state: KmsState, enrollments: PendingEnrollments): 
       await state.refresh();
       return (await state.read(getFilePath(sid), zHostKey)) !== undefined;
     },
-    async enrol(token, secret) {
+    async enroll(token, secret) {
       const [, sid = ''] = ENROLLMENT_TOKEN_PATTERN.exec(token) ?? [];
       const proof = { secret_sha256: hash('sha256', secret) };
       // Store the key before using up the token, so that a crash in between doesn't lock the host out.

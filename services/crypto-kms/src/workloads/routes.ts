@@ -35,7 +35,7 @@ import type { IssueOptions, PendingEnrollments, WorkloadTokens } from './tokens.
 
 export type IdentityDeps = {
   tokens: WorkloadTokens;
-  enrolments: PendingEnrollments;
+  enrollments: PendingEnrollments;
   hostKeys: HostKeys;
   revocations: Pick<Revocations, 'isRevoked'>;
   tasks: Pick<TaskView, 'requireLive'>;
@@ -133,7 +133,7 @@ function toMinionWorkload(workload: Workload, minion: string): Workload {
   throw new ColonnadeError('forbidden', 'only a master can get identities for its minions');
 }
 
-function createEnrollmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
+function createEnrollmentRoute({ enrollments, hostKeys, guard }: IdentityDeps): Route {
   return createRoute(kmsCreateEnrollment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
@@ -146,14 +146,14 @@ function createEnrollmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): R
     };
     return guard(request, runAuditedChange, async () =>
       trust === undefined
-        ? enrolments.make(workload, sid, lifetime_s)
+        ? enrollments.create(workload, sid, lifetime_s)
         : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
     );
   });
 }
 
 /** Routes that issue a token to a host in exchange for its one-time token or its long-lived key. */
-function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
+function hostRoutes({ tokens, enrollments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
   const issue = async (
     request: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: CallContext },
     identify: () => ReturnType<HostKeys['verify']>,
@@ -171,7 +171,7 @@ function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: Identi
   return [
     createRoute(kmsEnroll, ({ token, secret }, call) =>
       issue({ verb: 'enrol', endpoint: kmsEnroll, call }, () =>
-        secret === undefined ? enrolments.use(token) : hostKeys.enrol(token, secret),
+        secret === undefined ? enrollments.use(token) : hostKeys.enroll(token, secret),
       ),
     ),
     createRoute(kmsUseHostKey, ({ key }, call) =>
@@ -240,7 +240,7 @@ export function openForWorkloadRoute({
       },
       buildOutcomeAnnotations,
     );
-    telemetry.itemsAnswered('open.workload', results);
+    telemetry.itemsProcessed('open.workload', results);
     return { items: results };
   });
 }

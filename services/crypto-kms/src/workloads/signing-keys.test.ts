@@ -41,7 +41,7 @@ test('publishes a new key before it signs, and the old one until its last token 
   const primary = await world.open();
   const replica = await world.open();
   const listKids = async () => (await primary.keys.jwks()).map(({ kid }) => kid);
-  const getSignerKid = async () => (await primary.keys.signer('EdDSA')).kid;
+  const getSignerKid = async () => (await primary.keys.getSigner('EdDSA')).kid;
   const [first] = await listKids();
   assert.equal((await listKids()).length, 2);
   await primary.keyring.rotate();
@@ -69,7 +69,7 @@ test('barring a key ends every renewal chain that started with it, whichever key
   await using world = await prepare();
   const { keyring, keys, tokens } = await world.open();
   const first = await tokens.issue(TASK);
-  const old = await keys.signer('EdDSA');
+  const old = await keys.getSigner('EdDSA');
   await keyring.rotate();
   world.clock.ms += 60_000;
   const renew = async (token: string) => {
@@ -132,7 +132,7 @@ test('a version dated far ahead by a wrong clock does not keep older ones publis
   assert.equal((await tokens.verify(token)).gen, 1);
   world.clock.ms += (WORKLOAD_LIFETIME_S + 3600) * 1000;
   assert.deepEqual(
-    (await keys.jwks()).map(({ kid }) => kid).includes((await keys.signer('EdDSA')).kid),
+    (await keys.jwks()).map(({ kid }) => kid).includes((await keys.getSigner('EdDSA')).kid),
     true,
   );
   assert.equal((await keys.jwks()).length, 2);
@@ -144,7 +144,7 @@ test('reloads keys from disk, and has none without a root key', async () => {
   assert.deepEqual((await (await world.open()).tokens.verify(token)).workload, TASK);
   const keyless = createSigningKeys(undefined);
   assert.deepEqual(await keyless.jwks(), []);
-  await assert.rejects(keyless.signer('EdDSA'), { code: 'key_not_configured' });
+  await assert.rejects(keyless.getSigner('EdDSA'), { code: 'key_not_configured' });
 });
 
 test('a token lasts at most 15 minutes', async () => {
@@ -171,7 +171,7 @@ test('refuses a token for a revoked enrolment or another audience', async () => 
 test('refuses RS256 without an RSA key, and names the setting', async () => {
   await using world = await prepare();
   const { keys } = await world.open();
-  await assert.rejects(keys.signer('RS256'), {
+  await assert.rejects(keys.getSigner('RS256'), {
     code: 'unprocessable',
     message: /KMS_IDENTITY_RSA_KEY_FILES/u,
   });

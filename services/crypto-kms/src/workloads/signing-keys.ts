@@ -16,7 +16,7 @@ type VersionKey = SigningKey & { version: number };
 /** The keys that sign workload tokens. Each version has one key per algorithm. */
 export type SigningKeys = {
   /** @throws ColonnadeError `key_not_configured`, or `unprocessable` for RS256 without a key */
-  signer(alg: WorkloadAlgorithm): Promise<VersionKey>;
+  getSigner(alg: WorkloadAlgorithm): Promise<VersionKey>;
   /**
    * Returns the public key with this ID, for as long as a token signed with it could be valid.
    * @throws ColonnadeError `unavailable` if the keyring can't be refreshed
@@ -66,7 +66,7 @@ export function createSigningKeys(
     return (await Promise.all(keys)).flat();
   };
   return {
-    async signer(alg) {
+    async getSigner(alg) {
       if (keyring === undefined)
         throw new ColonnadeError(
           'key_not_configured',

@@ -62,7 +62,7 @@ export function createWorkloadTokens(deps: {
 }): WorkloadTokens {
   const { keys, issuer, revocations, nowS } = deps;
   const check = createWorkloadCheck({
-    keys: { issuer: async () => issuer, find: (kid) => keys.find(kid) },
+    keys: { getIssuer: async () => issuer, find: (kid) => keys.find(kid) },
     audience: WORKLOAD_AUDIENCE,
     nowMs: () => nowS() * 1000,
   });
@@ -72,7 +72,7 @@ export function createWorkloadTokens(deps: {
       const { sid, audience, algorithm = 'EdDSA', type = WORKLOAD_TOKEN_TYP } = options;
       const now = nowS();
       const exp = now + WORKLOAD_LIFETIME_S;
-      const { alg, kid, privateKey, version } = await keys.signer(algorithm);
+      const { alg, kid, privateKey, version } = await keys.getSigner(algorithm);
       const { gen = version } = options;
       const jti = randomUUID();
       const token = await new SignJWT({ colonnade: workload, gen, ...(sid === undefined ? {} : { sid }) })
@@ -119,7 +119,11 @@ export type PendingEnrollments = {
    * @returns the one-time token. Only its hash is stored
    * @throws ColonnadeError `conflict` if the sid already exists
    */
-  make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
+  create(
+    workload: Workload,
+    sid: string,
+    lifetimeS: number,
+  ): Promise<{ token: string; expires_at_ms: number }>;
   /**
    * Runs `beforeUse` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
    * @throws ColonnadeError `unauthorized`
@@ -140,7 +144,7 @@ export async function openPendingEnrollments(
   state.open(dir);
   const getFilePath = (sid: string) => path.join(dir, `${sid}.json`);
   return {
-    async make(workload, sid, lifetimeS) {
+    async create(workload, sid, lifetimeS) {
       await removeExpiredEntries(
         state,
         dir,

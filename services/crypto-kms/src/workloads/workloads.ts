@@ -26,7 +26,7 @@ import {
 
 type WorkloadState = {
   keyring: Keyring | undefined;
-  enrolments: PendingEnrollments;
+  enrollments: PendingEnrollments;
   hostKeys: HostKeys;
   rsaKeys: readonly SigningKey[];
 };
@@ -49,7 +49,7 @@ export async function openWorkloadState(
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
   const enrollments = await openPendingEnrollments(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
-  return { keyring, rsaKeys, enrolments: enrollments, hostKeys: openHostKeys(state, enrollments) };
+  return { keyring, rsaKeys, enrollments, hostKeys: openHostKeys(state, enrollments) };
 }
 
 export type Workloads = {
@@ -81,16 +81,16 @@ export function createWorkloads(
   const tokens = createWorkloadTokens({ keys: signing, issuer: config.identityIssuer, revocations, nowS });
   const tasks = createTaskView({
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),
-    onFault(error) {
-      telemetry.countTaskStatesFault();
-      telemetry.taskStatesFault(error);
+    onError(error) {
+      telemetry.countTaskStatesFailure();
+      telemetry.taskStatesFailed(error);
     },
   });
-  const { enrolments, hostKeys } = state;
+  const { enrollments, hostKeys } = state;
   const audiences = config.identityAudiences ?? [];
   return {
     routes: [
-      ...workloadRoutes({ ...deps, tokens, enrolments, hostKeys, tasks, audiences }),
+      ...workloadRoutes({ ...deps, tokens, enrollments, hostKeys, tasks, audiences }),
       ...deliveryRoutes({ ...deps, tokens, signing, tasks, audiences }),
       openForWorkloadRoute({ ...deps, tokens, tasks }),
     ],

@@ -34,7 +34,7 @@ test('regenerates only the minions whose folder does not match the recorded dige
       await swapFolders(getFolders(id));
     }
   }
-  store.noteSwapped(
+  store.recordSwapped(
     minions.map((minion) => ({ minion, digest: current.digest })),
     undefined,
   );
@@ -47,11 +47,11 @@ test('regenerates only the minions whose folder does not match the recorded dige
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
   await checkPolicyFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
   const expected = ['back', 'changed', 'gone'];
-  const touched = (store.pending()?.touched ?? []).map((target) =>
+  const touched = (store.readPending()?.touched ?? []).map((target) =>
     target.kind === 'minion' ? target.id : target.kind,
   );
   assert.deepEqual(touched.sort(), expected);
-  assert.deepEqual([...store.digests().keys()].sort(), ['east/cut', 'east/same']);
+  assert.deepEqual([...store.readAllDigests().keys()].sort(), ['east/cut', 'east/same']);
   assert.equal(await readDigest(getFolders('cut').current), current.digest);
   assert.equal(await readDigest(getFolders('back').current), before.digest);
 });

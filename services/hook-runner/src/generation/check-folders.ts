@@ -16,11 +16,11 @@ const LOG_EVERY = 2000;
  */
 export async function checkPolicyFolders(
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
-  store: Pick<GenerationStore, 'digests' | 'forgetDigests'>,
+  store: Pick<GenerationStore, 'readAllDigests' | 'forgetDigests'>,
   telemetry: Pick<Telemetry, 'policiesChecked' | 'policiesDiffer' | 'policiesUnusable'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const storedDigests = store.digests();
+  const storedDigests = store.readAllDigests();
   const names = new Set([
     ...storedDigests.keys(),
     ...(await listMinionFolders(stateDir)).map(formatMinionName),

@@ -29,8 +29,8 @@ export type GenerationDeps = {
   telemetry: Telemetry;
   /** Holds the running generation, so that its progress can be queried. */
   running?: Set<RunningGeneration>;
-  /** Aborting `taking` prevents more minions from starting. Aborting `hooks` stops the running hooks. */
-  stop: { taking: AbortSignal; hooks: AbortSignal };
+  /** Aborting `intake` prevents more minions from starting. Aborting `hooks` stops the running hooks. */
+  stop: { intake: AbortSignal; hooks: AbortSignal };
 };
 
 /**
@@ -51,7 +51,7 @@ export async function runGeneration(
   const { store, telemetry } = deps;
   const watch = createStopwatch();
   const hooks = createGenerationHooks(deps.runner, deps.stop.hooks);
-  const causes = store.causesOf(pending);
+  const causes = store.listCauses(pending);
   const progress = { id, pending, causes, watch, minions: 0, done: 0 };
   deps.running?.add(progress);
   using _progressEntry = { [Symbol.dispose]: () => void deps.running?.delete(progress) };
@@ -62,10 +62,10 @@ export async function runGeneration(
     watch,
     progress,
     telemetry,
-    signal: deps.stop.taking,
+    signal: deps.stop.intake,
   });
   const begin = async (): Promise<{ minions: AffectedMinionInfo[] } | { reason: string }> => {
-    await step.runOwed();
+    await step.runPendingHooks();
     for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
       const reason = await watch.time(GENERATION_STEPS.startHooks, () => hooks.run(event, id));
       if (reason !== undefined) return { reason };
@@ -77,13 +77,13 @@ export async function runGeneration(
     };
   };
   const logged = totalsPromise.then((totals) =>
-    telemetry.generationBegan(id, pending.touched.length, causes, totals),
+    telemetry.generationStarted(id, pending.touched.length, causes, totals),
   );
   const startResult = await begin().finally(() => logged);
   const report = (minions: Pick<MinionReport, 'compiled' | 'failed'>, coversAllMinions: boolean) => {
     const follows = coversAllMinions ? undefined : store.history(1)[0]?.id;
     return reportMinions(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch((error) =>
-      telemetry.minionsUnreported(id, error),
+      telemetry.minionReportFailed(id, error),
     );
   };
   if ('reason' in startResult) {
@@ -102,13 +102,13 @@ export async function runGeneration(
   await compileMinions(
     withCompileTiming(deps.bus, watch),
     minions,
-    step.take,
-    deps.stop.taking,
+    step.processBatch,
+    deps.stop.intake,
     pending.rewrite,
   );
   const removeDeleted = () => removeDeletedMinionPolicies(pending, minions, config, store);
   step.failed.push(...(await watch.time(GENERATION_STEPS.remove, removeDeleted)));
-  if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
+  if (deps.stop.intake.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
   const coversAllMinions = pending.touched.some(({ kind }) => kind === 'all');
   await report(
     { compiled: step.digested, failed: step.failed.map(({ minion }) => minion) },
@@ -116,12 +116,12 @@ export async function runGeneration(
   );
   const failed = step.failed.map(({ minion, reason }) => ({ minion: formatMinionName(minion), reason }));
   const retries = planRetries(step.failed, pending.tries);
-  if (retries.length > 0) telemetry.minionsWait(id, retries);
+  if (retries.length > 0) telemetry.minionRetriesScheduled(id, retries);
   const reason =
     failed.length === 0
       ? undefined
       : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
-  const work = { pending, lookedAt: [...minions, ...pending.gone], again: retries };
+  const work = { pending, checked: [...minions, ...pending.gone], retries };
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
@@ -149,15 +149,15 @@ function planRetries(
     .filter(({ retryable }) => retryable)
     .map(({ minion, gone = false }) => {
       const tries = (triesByMinion.get(formatMinionName(minion)) ?? 0) + 1;
-      return { minion, inMs: computeRetryDelayMs(tries, jitter), tries, gone };
+      return { minion, delayMs: computeRetryDelayMs(tries, jitter), tries, gone };
     });
 }
 
 /** The changes that a generation handled, and the minions that it must retry. */
 type CompletedWork = {
   pending: PendingChanges;
-  lookedAt: readonly MinionName[];
-  again: readonly MinionRetry[];
+  checked: readonly MinionName[];
+  retries: readonly MinionRetry[];
 };
 
 /** Wraps the bus so that time spent on merger requests counts toward the compile step. */
@@ -182,7 +182,7 @@ async function finish(
   work: CompletedWork | undefined,
   { config, deps, hooks, watch }: FinishContext,
 ): Promise<GenerationRecord> {
-  const updated = deps.store.swapped();
+  const updated = deps.store.listSwapped();
   const record: GenerationRecord = {
     id,
     endedAt: new Date().toISOString(),
@@ -190,13 +190,13 @@ async function finish(
     updated: updated.map(formatMinionName),
     ...outcome,
   };
-  await watch.time(GENERATION_STEPS.tell, () => writeUpdated(record, updated, config.stateDir));
+  await watch.time(GENERATION_STEPS.saveInfo, () => writeUpdated(record, updated, config.stateDir));
   const refresh = await watch.time(GENERATION_STEPS.endHooks, () =>
     runEndHooks(record, updated, config.stateDir, hooks),
   );
   if (refresh !== undefined) record.refresh = refresh;
   record.timing = watch.steps().steps.map(([step, ms]) => ({ step, ms: Math.round(ms) }));
-  deps.store.end(record, work?.pending, work?.lookedAt ?? [], work?.again ?? []);
+  deps.store.end(record, work?.pending, work?.checked ?? [], work?.retries ?? []);
   deps.telemetry.generationEnded(record, watch.steps());
   return record;
 }
@@ -233,11 +233,11 @@ async function runEndHooks(
   };
   const refreshHook =
     status === 'failed'
-      ? await hooks.end('policy-generation-failed', id, {
+      ? await hooks.runEnd('policy-generation-failed', id, {
           ...common,
           RUDDER_ERROR_MESSAGE_PATH: files.failure,
         })
-      : await hooks.end('policy-generation-finished', id, {
+      : await hooks.runEnd('policy-generation-finished', id, {
           ...common,
           RUDDER_NUMBER_NODES_UPDATED: String(updated.length),
           RUDDER_ROOT_POLICY_SERVER_UPDATED: updated.some(({ roles }) => roles.includes('root')) ? '0' : '1',

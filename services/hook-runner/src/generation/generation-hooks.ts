@@ -18,16 +18,16 @@ export type GenerationHooks = {
     generation: string,
     parameters?: Readonly<Record<string, string>>,
   ): Promise<VetoReason>;
-  end(
+  runEnd(
     event: 'policy-generation-finished' | 'policy-generation-failed',
     generation: string,
     parameters: Readonly<Record<string, string>>,
   ): Promise<RefreshHookOutcome>;
-  /** @param folder the minion's new policies for `ready`, or its active policies for `finished` */
-  ready(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
-  finished(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
+  /** @param folder the minion's new policies for `runNodeReady`, or its active policies for `runNodeFinished` */
+  runNodeReady(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
+  runNodeFinished(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
   /** Whether the event currently has any hooks. */
-  any(event: HookEventName): Promise<boolean>;
+  hasHooks(event: HookEventName): Promise<boolean>;
 };
 
 /** The history ID of a generation's hook run for this event. */
@@ -67,18 +67,18 @@ export function createGenerationHooks(
   };
   return {
     run: (event, generation, parameters = {}) => run(event, generation, parameters),
-    end: async (event, generation, parameters) =>
+    runEnd: async (event, generation, parameters) =>
       getRefreshHookOutcome(await runAll(event, generation, parameters)),
-    ready: (generation, minion, folder) =>
+    runNodeReady: (generation, minion, folder) =>
       run('policy-generation-node-ready', generation, { RUDDER_POLICIES_DIRECTORY_NEW: folder }, minion),
-    finished: (generation, minion, folder) =>
+    runNodeFinished: (generation, minion, folder) =>
       run(
         'policy-generation-node-finished',
         generation,
         { RUDDER_POLICIES_DIRECTORY_CURRENT: folder },
         minion,
       ),
-    any: runner.hasHooks,
+    hasHooks: runner.hasHooks,
   };
 }
 

@@ -26,7 +26,7 @@ const BATCH_CONCURRENCY = 4;
 type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency' | 'compatibility'>;
 type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTime'> & {
   progress: { minions: number; done: number };
-  telemetry: Pick<Telemetry, 'generationWrites'>;
+  telemetry: Pick<Telemetry, 'writingPolicies'>;
   /** Once this is aborted, no more minions are started. */
   signal: AbortSignal;
 };
@@ -43,15 +43,16 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const write = createWriter(config.concurrency, context, failed);
   const digested: MinionDigest[] = [];
   const buffered: NewPolicy[] = [];
-  const counts = { compared: 0, changed: 0, waitingChars: 0 };
+  const counts = { compared: 0, changed: 0, bufferedChars: 0 };
   return {
     failed,
     digested,
     /** Runs the hooks that an interrupted generation did not get to. */
-    async runOwed(): Promise<void> {
-      for (const { minion, generation } of store.owed()) await runFinishedHooks(generation, minion, context);
+    async runPendingHooks(): Promise<void> {
+      for (const { minion, generation } of store.listPendingHooks())
+        await runFinishedHooks(generation, minion, context);
     },
-    async take(compiled: readonly CompiledMinion[]): Promise<void> {
+    async processBatch(compiled: readonly CompiledMinion[]): Promise<void> {
       failed.push(...compiled.flatMap(toFailures));
       const changed = watch.timeSync(GENERATION_STEPS.compare, () =>
         findChanged(compiled, rewrite, store, digested),
@@ -60,11 +61,11 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
       buffered.push(...changed);
       counts.compared += compiled.length;
       counts.changed += changed.length;
-      for (const { text } of changed) counts.waitingChars += text.length;
+      for (const { text } of changed) counts.bufferedChars += text.length;
       const uncompared = progress.minions - counts.compared;
-      if (uncompared > 0 && counts.waitingChars < MAX_BUFFERED_CHARS) return;
-      counts.waitingChars = 0;
-      deps.telemetry.generationWrites(deps.generation, buffered.length, counts.changed, uncompared);
+      if (uncompared > 0 && counts.bufferedChars < MAX_BUFFERED_CHARS) return;
+      counts.bufferedChars = 0;
+      deps.telemetry.writingPolicies(deps.generation, buffered.length, counts.changed, uncompared);
       if (buffered.length > 0) await write(buffered.splice(0));
     },
   };
@@ -107,10 +108,10 @@ function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
 function findChanged(
   compiled: readonly CompiledMinion[],
   rewrite: boolean,
-  store: Pick<ActivationContext['store'], 'digestsOf'>,
+  store: Pick<ActivationContext['store'], 'readDigests'>,
   digested: MinionDigest[],
 ): readonly NewPolicy[] {
-  const storedDigests = store.digestsOf(compiled.map(({ minion }) => minion));
+  const storedDigests = store.readDigests(compiled.map(({ minion }) => minion));
   return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = serializePolicy(result);
@@ -124,10 +125,10 @@ function findChanged(
   });
 }
 
-async function findNodeHooks({ any }: GenerationHooks): Promise<NodeHooks> {
+async function findNodeHooks({ hasHooks }: GenerationHooks): Promise<NodeHooks> {
   const [ready, finished] = await Promise.all([
-    any('policy-generation-node-ready'),
-    any('policy-generation-node-finished'),
+    hasHooks('policy-generation-node-ready'),
+    hasHooks('policy-generation-node-finished'),
   ]);
   return { ready, finished };
 }

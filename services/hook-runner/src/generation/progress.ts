@@ -20,10 +20,10 @@ export type RunningGeneration = {
  */
 export function viewProgress(
   progress: RunningGeneration | undefined,
-  store: Pick<GenerationStore, 'pending' | 'history'>,
+  store: Pick<GenerationStore, 'readPending' | 'history'>,
 ): z.output<typeof zGenerationProgress> {
   const rest = {
-    is_due: (store.pending()?.upTo ?? 0) > (progress?.pending.upTo ?? 0),
+    is_due: (store.readPending()?.upTo ?? 0) > (progress?.pending.upTo ?? 0),
     last: store.history(1)[0]?.id ?? null,
   };
   if (progress === undefined) return { running: null, ...rest };

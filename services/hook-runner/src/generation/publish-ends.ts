@@ -24,7 +24,7 @@ export async function publishGenerationEnd(
   if (id === undefined) return;
   const record = store.find(id);
   if (record !== undefined) await bus.publishDurable(buildEndMessage(record), startCall(BUDGET_MS));
-  store.notePublished(id);
+  store.markPublished(id);
   return 'more';
 }
 

@@ -42,10 +42,10 @@ async function startWorld(compatibility?: Compatibility) {
   const loggedCounts: number[][] = [];
   const hooks: GenerationHooks = {
     run: async () => undefined,
-    end: async () => 'off',
-    ready: async (generation, { id }) => void ran.push(`ready ${generation} ${id}`),
-    finished: async (generation, { id }) => void ran.push(`finished ${generation} ${id}`),
-    any: async () => false,
+    runEnd: async () => 'off',
+    runNodeReady: async (generation, { id }) => void ran.push(`ready ${generation} ${id}`),
+    runNodeFinished: async (generation, { id }) => void ran.push(`finished ${generation} ${id}`),
+    hasHooks: async () => false,
   };
   const createStep = (
     store: GenerationStore,
@@ -58,7 +58,7 @@ async function startWorld(compatibility?: Compatibility) {
       { stateDir: dir, generationHooksMs, concurrency, compatibility },
       {
         progress: { minions, done: 0 },
-        telemetry: { generationWrites: (_, ...counts) => void loggedCounts.push(counts) },
+        telemetry: { writingPolicies: (_, ...counts) => void loggedCounts.push(counts) },
         signal: stop.signal,
         generation,
         store,
@@ -75,8 +75,8 @@ async function startWorld(compatibility?: Compatibility) {
     ran,
     announced: loggedCounts,
     open,
-    stepOf: createStep,
-    foldersOf: getFolders,
+    createStep,
+    getFolders,
     read,
     readAll: () => Promise.all(IDS.map((id) => read(id))),
     /** Repairs the folders, as a new leader does on startup. */
@@ -89,7 +89,7 @@ async function startWorld(compatibility?: Compatibility) {
 
 const buildCompiled = (v: unknown, secrets: string[] = [], ids = IDS) =>
   ids.map((id) => ({ minion: buildMinion(id), result: { pillar: fromPlain({ v }) as Value, secrets } }));
-const listSwappedIds = (store: GenerationStore) => store.swapped().map(({ id }) => id);
+const listSwappedIds = (store: GenerationStore) => store.listSwapped().map(({ id }) => id);
 const broken = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
@@ -101,27 +101,27 @@ test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the pol
   const generate = (collection: string) => {
     const pillar = parseValue(`{${values},"colonnade:collections":["${collection}"]}`);
     return world
-      .stepOf(store, { any: async () => true }, collection, { minions: 1 })
-      .take([{ minion: buildMinion('a'), result: { pillar, secrets: [], sources: [] } }]);
+      .createStep(store, { hasHooks: async () => true }, collection, { minions: 1 })
+      .processBatch([{ minion: buildMinion('a'), result: { pillar, secrets: [], sources: [] } }]);
   };
   const readPillarText = (id: string) =>
-    readFile(path.join(world.foldersOf(id).current, 'pillar.json'), 'utf8');
+    readFile(path.join(world.getFolders(id).current, 'pillar.json'), 'utf8');
   for (const collection of ['web', 'web', 'db']) await generate(collection);
   assert.deepEqual(world.ran, ['ready web a', 'finished web a', 'ready db a', 'finished db a']);
 
-  const packed = await packPolicy(world.foldersOf('a').current);
+  const packed = await packPolicy(world.getFolders('a').current);
   assert.ok(packed);
-  await unpackPolicy(packed, world.foldersOf('b'), '0.4');
-  await unpackPolicy(packed, world.foldersOf('c'), undefined);
+  await unpackPolicy(packed, world.getFolders('b'), '0.4');
+  await unpackPolicy(packed, world.getFolders('c'), undefined);
   assert.deepEqual(await Promise.all(IDS.map(readPillarText)), [
     `{${values}}\n`,
     `{${values}}\n`,
     `{${values},"colonnade:collections":["db"]}\n`,
   ]);
   for (const id of IDS)
-    assert.equal(await readDigest(world.foldersOf(id).current), store.digests().get('east/a'));
+    assert.equal(await readDigest(world.getFolders(id).current), store.readAllDigests().get('east/a'));
 
-  const { current } = world.foldersOf('c');
+  const { current } = world.getFolders('c');
   await mkdir(path.join(current, COLLECTIONS_FILE));
   assert.equal(await readPolicy(current), undefined, 'an unreadable list must not pass for a missing one');
 });
@@ -130,12 +130,12 @@ describe('activating policies in a batch', () => {
   test('writes, records and reports every minion, and does nothing for unchanged policies', async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(buildCompiled(1));
+    await world.createStep(store).processBatch(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
     assert.deepEqual(listSwappedIds(store).sort(), IDS);
-    const before = await stat(world.foldersOf('a').current);
-    await world.stepOf(store).take(buildCompiled(1));
-    assert.equal((await stat(world.foldersOf('a').current)).ino, before.ino);
+    const before = await stat(world.getFolders('a').current);
+    await world.createStep(store).processBatch(buildCompiled(1));
+    assert.equal((await stat(world.getFolders('a').current)).ino, before.ino);
     assert.deepEqual(world.ran, []);
   });
 
@@ -143,10 +143,10 @@ describe('activating policies in a batch', () => {
     await using world = await startWorld();
     const store = world.open();
     const generate = async (first: unknown, second: unknown) => {
-      const step = world.stepOf(store, {}, 'g', { minions: 3 });
-      await step.take(buildCompiled(first, [], ['a']));
+      const step = world.createStep(store, {}, 'g', { minions: 3 });
+      await step.processBatch(buildCompiled(first, [], ['a']));
       const early = await world.read('a');
-      await step.take(buildCompiled(second, [], ['b', 'c']));
+      await step.processBatch(buildCompiled(second, [], ['b', 'c']));
       return { isEarly: early === first, lines: world.announced.splice(0) };
     };
     assert.deepEqual(await generate(1, 1), { isEarly: false, lines: [[3, 3, 0]] });
@@ -158,36 +158,38 @@ describe('activating policies in a batch', () => {
   test('a former leader swaps and records nothing', async () => {
     await using world = await startWorld();
     const old = world.open();
-    await world.stepOf(old).take(buildCompiled(1));
+    await world.createStep(old).processBatch(buildCompiled(1));
     const leader = world.open();
-    await assert.rejects(world.stepOf(old).take(buildCompiled(2)), { code: 'conflict' });
+    await assert.rejects(world.createStep(old).processBatch(buildCompiled(2)), { code: 'conflict' });
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
-    assert.equal(leader.digestsOf(IDS.map(buildMinion)).size, 3);
+    assert.equal(leader.readDigests(IDS.map(buildMinion)).size, 3);
     await world.repair();
-    await world.stepOf(leader).take(buildCompiled(2));
+    await world.createStep(leader).processBatch(buildCompiled(2));
     assert.deepEqual(await world.readAll(), [2, 2, 2]);
   });
 
   /** Where the generation is interrupted, and which policies are active before the repair. */
   const interruptions: readonly [string, (store: GenerationStore) => GenerationStore, number][] = [
     ['before the fence', (store) => ({ ...store, beginSwap: broken }), 1],
-    ['after the swaps, before their note', (store) => ({ ...store, noteSwapped: broken }), 2],
+    ['after the swaps, before their note', (store) => ({ ...store, recordSwapped: broken }), 2],
   ];
   for (const [when, interrupt, activeVersion] of interruptions) {
     for (const desiredVersion of [2, 1]) {
       test(`interrupted ${when}, then asked for ${desiredVersion}: every minion gets it, and the previous version is archived`, async () => {
         await using world = await startWorld();
         const store = world.open();
-        await world.stepOf(store).take(buildCompiled(0));
-        await world.stepOf(store).take(buildCompiled(1));
-        await assert.rejects(world.stepOf(interrupt(store)).take(buildCompiled(2)), { code: 'unavailable' });
+        await world.createStep(store).processBatch(buildCompiled(0));
+        await world.createStep(store).processBatch(buildCompiled(1));
+        await assert.rejects(world.createStep(interrupt(store)).processBatch(buildCompiled(2)), {
+          code: 'unavailable',
+        });
         assert.deepEqual(
           await world.readAll(),
           IDS.map(() => activeVersion),
         );
         const next = world.open();
         await world.repair();
-        await world.stepOf(next).take(buildCompiled(desiredVersion));
+        await world.createStep(next).processBatch(buildCompiled(desiredVersion));
         assert.deepEqual(
           await world.readAll(),
           IDS.map(() => desiredVersion),
@@ -195,7 +197,7 @@ describe('activating policies in a batch', () => {
         const archived = desiredVersion === 2 ? 1 : activeVersion === 2 ? 2 : 0;
         assert.equal(await world.read('a', 'archive'), archived);
         assert.deepEqual(listSwappedIds(next).sort(), IDS);
-        assert.equal(next.digestsOf(IDS.map(buildMinion)).size, 3);
+        assert.equal(next.readDigests(IDS.map(buildMinion)).size, 3);
       });
     }
   }
@@ -203,19 +205,19 @@ describe('activating policies in a batch', () => {
   test("one minion's failed swap leaves the others intact, and the next generation completes it", async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(buildCompiled(1));
+    await world.createStep(store).processBatch(buildCompiled(1));
     const beginSwap = (minions: Parameters<GenerationStore['beginSwap']>[0]) => {
       store.beginSwap(minions);
-      rmSync(world.foldersOf('b').next, { recursive: true });
+      rmSync(world.getFolders('b').next, { recursive: true });
     };
-    const step = world.stepOf({ ...store, beginSwap });
-    await step.take(buildCompiled(2));
+    const step = world.createStep({ ...store, beginSwap });
+    await step.processBatch(buildCompiled(2));
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
       [['b', 'its folder cannot be used: ENOENT', true]],
     );
     assert.deepEqual(await world.readAll(), [2, 1, 2]);
-    await world.stepOf(store).take(buildCompiled(2));
+    await world.createStep(store).processBatch(buildCompiled(2));
     assert.deepEqual(await world.readAll(), [2, 2, 2]);
     assert.equal(await world.read('b', 'archive'), 1);
   });
@@ -223,11 +225,11 @@ describe('activating policies in a batch', () => {
   test('a file in place of a folder fails only that minion, until the file is removed', async () => {
     await using world = await startWorld();
     const store = world.open();
-    const minionDir = path.dirname(world.foldersOf('b').current);
+    const minionDir = path.dirname(world.getFolders('b').current);
     await mkdir(path.dirname(minionDir), { recursive: true });
     await writeFile(minionDir, '');
-    const step = world.stepOf(store);
-    await step.take(buildCompiled(1));
+    const step = world.createStep(store);
+    await step.processBatch(buildCompiled(1));
     assert.deepEqual(
       step.failed.map(({ minion, retryable }) => [minion.id, retryable]),
       [['b', true]],
@@ -235,34 +237,34 @@ describe('activating policies in a batch', () => {
     assert.deepEqual(await world.readAll(), [1, undefined, 1]);
     assert.deepEqual(listSwappedIds(store).sort(), ['a', 'c']);
     rmSync(minionDir);
-    await world.stepOf(store).take(buildCompiled(1));
+    await world.createStep(store).processBatch(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
   test('rewrites active policies that are unreadable', async () => {
     await using world = await startWorld();
     const store = world.open();
-    await mkdir(world.foldersOf('a').current, { recursive: true });
-    await writeFile(path.join(world.foldersOf('a').current, 'pillar.json'), '{"v":');
-    await world.stepOf(store).take(buildCompiled(1));
+    await mkdir(world.getFolders('a').current, { recursive: true });
+    await writeFile(path.join(world.getFolders('a').current, 'pillar.json'), '{"v":');
+    await world.createStep(store).processBatch(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
   test("if interrupted before the archive is cleaned, the next generation removes the secret's plaintext", async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(buildCompiled('plain'));
+    await world.createStep(store).processBatch(buildCompiled('plain'));
     const sealed = buildCompiled(SEALED, ['v']);
     // Swap the folders directly, to simulate a crash right after the swaps.
     const { swapFolders, writeNextPolicy } = await import('./policy-folders.ts');
     const { serializePolicy } = await import('./policy-text.ts');
     store.beginSwap(IDS.map(buildMinion));
     for (const { minion, result } of sealed) {
-      await writeNextPolicy(world.foldersOf(minion.id), serializePolicy(result).text);
-      await swapFolders(world.foldersOf(minion.id));
+      await writeNextPolicy(world.getFolders(minion.id), serializePolicy(result).text);
+      await swapFolders(world.getFolders(minion.id));
     }
     assert.equal(await world.read('a', 'archive'), 'plain');
-    await world.stepOf(world.open()).take(sealed);
+    await world.createStep(world.open()).processBatch(sealed);
     for (const id of IDS) assert.equal(await world.read(id, 'archive'), undefined);
   });
 });
@@ -273,20 +275,20 @@ describe('activating policies with per-minion hooks', () => {
   test('handles minions one at a time, and a veto affects only its own minion', async () => {
     await using world = await startWorld();
     const store = world.open();
-    const ready: GenerationHooks['ready'] = async (_, { id }) => {
+    const ready: GenerationHooks['runNodeReady'] = async (_, { id }) => {
       world.ran.push(`ready ${id} ${listSwappedIds(store)}`);
       return id === 'b' ? '10-check: exit code 1' : undefined;
     };
-    const step = world.stepOf(store, { any: hasHooks, ready });
-    await step.take(buildCompiled(1));
+    const step = world.createStep(store, { hasHooks, runNodeReady: ready });
+    await step.processBatch(buildCompiled(1));
     assert.deepEqual(world.ran, ['ready a ', 'finished g a', 'ready b a', 'ready c a', 'finished g c']);
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
       [['b', '10-check: exit code 1', false]],
     );
     assert.deepEqual(await world.readAll(), [1, undefined, 1]);
-    await assert.rejects(stat(world.foldersOf('b').next));
-    assert.deepEqual(store.owed(), []);
+    await assert.rejects(stat(world.getFolders('b').next));
+    assert.deepEqual(store.listPendingHooks(), []);
   });
 
   test('runs minions concurrently, within one limit for all merger responses', async () => {
@@ -301,8 +303,11 @@ describe('activating policies with per-minion hooks', () => {
       running -= 1;
       return undefined;
     };
-    const step = world.stepOf(world.open(), { any: hasHooks, ready }, 'g', { concurrency: 2 });
-    await Promise.all([step.take(buildCompiled(1)), step.take(buildCompiled(1, [], ['d', 'e', 'f']))]);
+    const step = world.createStep(world.open(), { hasHooks, runNodeReady: ready }, 'g', { concurrency: 2 });
+    await Promise.all([
+      step.processBatch(buildCompiled(1)),
+      step.processBatch(buildCompiled(1, [], ['d', 'e', 'f'])),
+    ]);
     assert.equal(maxRunning, 2);
     assert.deepEqual(step.failed, []);
     assert.deepEqual(
@@ -319,14 +324,14 @@ describe('activating policies with per-minion hooks', () => {
     const spend = (ms: number) => {
       nowMs += ms;
     };
-    const step = world.stepOf(
+    const step = world.createStep(
       store,
-      { any: hasHooks, ready: async () => void spend(30), finished: async () => void spend(50) },
+      { hasHooks, runNodeReady: async () => void spend(30), runNodeFinished: async () => void spend(50) },
       'g',
       { generationHooksMs: 50 },
     );
     spend(60);
-    await step.take(buildCompiled(1));
+    await step.processBatch(buildCompiled(1));
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
       [['c', "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)", true]],
@@ -338,16 +343,16 @@ describe('activating policies with per-minion hooks', () => {
     await using world = await startWorld();
     const stop = new AbortController();
     await world
-      .stepOf(world.open(), { any: hasHooks, ready: async () => void stop.abort() }, 'g', { stop })
-      .take(buildCompiled(1));
+      .createStep(world.open(), { hasHooks, runNodeReady: async () => void stop.abort() }, 'g', { stop })
+      .processBatch(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, undefined, undefined]);
   });
 
   test("retries after a merger's internal error", async () => {
     await using world = await startWorld();
-    const step = world.stepOf(world.open());
+    const step = world.createStep(world.open());
     const codes = ['internal', 'unavailable', 'too_large'] as const;
-    await step.take(
+    await step.processBatch(
       codes.map((code, i) => ({ minion: buildMinion(`${IDS[i]}`), result: new ColonnadeError(code, 'x') })),
     );
     assert.deepEqual(
@@ -358,16 +363,16 @@ describe('activating policies with per-minion hooks', () => {
 
   test('the next generation runs the node-finished hooks that an interrupted one missed, under the original ID', async () => {
     await using world = await startWorld();
-    const step = world.stepOf(world.open(), { any: hasHooks, finished: broken });
-    await assert.rejects(step.take(buildCompiled(1)), { code: 'unavailable' });
+    const step = world.createStep(world.open(), { hasHooks, runNodeFinished: broken });
+    await assert.rejects(step.processBatch(buildCompiled(1)), { code: 'unavailable' });
     assert.deepEqual(world.ran, ['ready g a']);
     const next = world.open();
     await world.repair();
-    const later = world.stepOf(next, { any: hasHooks }, 'h');
-    await later.runOwed();
+    const later = world.createStep(next, { hasHooks }, 'h');
+    await later.runPendingHooks();
     assert.deepEqual(world.ran.splice(1), ['finished g a']);
-    await later.runOwed();
-    await later.take(buildCompiled(1));
+    await later.runPendingHooks();
+    await later.processBatch(buildCompiled(1));
     assert.deepEqual(world.ran.splice(1), ['ready h b', 'finished h b', 'ready h c', 'finished h c']);
   });
 });

@@ -115,7 +115,7 @@ export async function activatePolicies(
       await purgePlaintextArchive(getFolders(context, policy.minion), policy.text);
       return true;
     });
-    if (clean.length > 0) store.noteSwapped(clean, nodeHooks.finished ? generation : undefined);
+    if (clean.length > 0) store.recordSwapped(clean, nodeHooks.finished ? generation : undefined);
     return clean;
   });
   if (nodeHooks.finished)
@@ -145,7 +145,7 @@ async function rebuildReported(
 ): Promise<readonly NewPolicy[]> {
   const { shared } = context.store;
   const reported = allPolicies.filter(
-    ({ unknown, minion, digest }) => unknown && shared.inherited(minion) === digest,
+    ({ unknown, minion, digest }) => unknown && shared.findInheritedDigest(minion) === digest,
   );
   if (reported.length === 0) return allPolicies;
   const handled = new Set(reported);
@@ -159,7 +159,7 @@ async function rebuildReported(
     await swapFolders(folders);
     return true;
   });
-  shared.noteRebuilt(rebuilt);
+  shared.recordRebuilt(rebuilt);
   return allPolicies.filter((policy) => !handled.has(policy));
 }
 
@@ -176,7 +176,7 @@ async function shareWithStandbys(
   context: ActivationContext,
 ): Promise<readonly NewPolicy[]> {
   const { shared } = context.store;
-  if (policies.length === 0 || !shared.isOn()) return policies;
+  if (policies.length === 0 || !shared.isEnabled()) return policies;
   const accepted: AcceptedPolicy[] = [];
   const readable = await filterMinions(policies, async ({ minion, origin }) => {
     const isServed = origin?.sources !== undefined;
@@ -188,7 +188,7 @@ async function shareWithStandbys(
   });
   const isAnyServed = accepted.some(({ packed }) => packed !== undefined);
   const tooLarge = shared.accept(accepted, isAnyServed ? 'synced' : 'unsynced');
-  if (isAnyServed) await shared.copied();
+  if (isAnyServed) await shared.waitUntilCopied();
   for (const minion of tooLarge) {
     failures.push({ minion, reason: STANDBY_COPY_FULL_REASON, retryable: true });
     await rm(getFolders(context, minion).next, { recursive: true, force: true });
@@ -215,7 +215,7 @@ async function runReadyHooks(
   const startedMs = performance.now();
   const reason = isLate
     ? "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)"
-    : await watch.time(GENERATION_STEPS.readyHooks, () => hooks.ready(generation, minion, next));
+    : await watch.time(GENERATION_STEPS.readyHooks, () => hooks.runNodeReady(generation, minion, next));
   hooksTime.leftMs -= performance.now() - startedMs;
   if (reason === undefined) return undefined;
   await rm(next, { recursive: true, force: true });
@@ -230,8 +230,8 @@ export async function runFinishedHooks(
 ): Promise<void> {
   const { store, hooks, watch } = context;
   const { current } = getFolders(context, minion);
-  await watch.time(GENERATION_STEPS.finishedHooks, () => hooks.finished(generation, minion, current));
-  store.noteFinished(minion);
+  await watch.time(GENERATION_STEPS.finishedHooks, () => hooks.runNodeFinished(generation, minion, current));
+  store.recordHooksFinished(minion);
 }
 
 function getFolders({ stateDir }: Pick<ActivationContext, 'stateDir'>, { master, id }: MinionName) {

@@ -60,10 +60,10 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const stop = new AbortController();
   const { generations } = store;
   generations.touch([{ kind: 'all' }]);
-  const pending = generations.pending();
+  const pending = generations.readPending();
   assert.ok(pending !== undefined);
   const deps = { bus: { request }, store: generations, runner, telemetry };
-  await runGeneration(pending, ID, config, { ...deps, stop: { taking: stop.signal, hooks: stop.signal } });
+  await runGeneration(pending, ID, config, { ...deps, stop: { intake: stop.signal, hooks: stop.signal } });
   const before = viewGenerationDetail({ id: ID }, generations).refresh;
   await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
   const after = () => viewGenerationDetail({ id: ID }, generations).refresh;

@@ -26,12 +26,12 @@ async function startWorld() {
     store,
     stateDir,
     remove: async () => {
-      const pending = store.pending();
+      const pending = store.readPending();
       assert.ok(pending !== undefined);
       return removeDeletedMinionPolicies(pending, [east('here')], { stateDir }, store);
     },
     left: async () => (await readdir(path.join(stateDir, 'share', 'east'))).sort(),
-    pass: (ms: number) => {
+    advanceClock: (ms: number) => {
       nowMs += ms;
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
@@ -54,10 +54,10 @@ test('an orphaned folder is removed once its deletion event would have expired f
   await using world = await startWorld();
   world.store.touch([ALL]);
   await world.remove();
-  world.pass(7 * DAY_MS);
+  world.advanceClock(7 * DAY_MS);
   await world.remove();
   assert.deepEqual(await world.left(), ['deleted', 'here', 'moved']);
-  world.pass(DAY_MS);
+  world.advanceClock(DAY_MS);
   await world.remove();
   assert.deepEqual(await world.left(), ['here']);
 });
@@ -80,7 +80,7 @@ test('a doubted date removes no orphan, and a minion that returns meanwhile is n
   let nowMs: number | undefined = 0;
   const dateGuard = { trustedNowMs: () => nowMs };
   using runs = openRunStore(path.join(dir.path, 'hooks.sqlite'), { dateGuard });
-  const findLost = (...ids: string[]) => runs.generations.lost(ids.map(east), DAY_MS);
+  const findLost = (...ids: string[]) => runs.generations.trackOrphans(ids.map(east), DAY_MS);
   findLost('deleted', 'returned');
   nowMs = undefined;
   assert.deepEqual(findLost('deleted'), []);

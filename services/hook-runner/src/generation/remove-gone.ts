@@ -18,7 +18,7 @@ export async function removeDeletedMinionPolicies(
   { touched, gone }: Pick<PendingChanges, 'touched' | 'gone'>,
   existingMinions: readonly MinionName[],
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
-  store: Pick<GenerationStore, 'forget' | 'lost'>,
+  store: Pick<GenerationStore, 'forget' | 'trackOrphans'>,
 ): Promise<readonly MinionFailure[]> {
   const existingNames = new Set(existingMinions.map(formatMinionName));
   const toRemove = new Map(
@@ -30,7 +30,7 @@ export async function removeDeletedMinionPolicies(
     const orphans = (await listMinionFolders(stateDir)).filter(
       (minion) => !existingNames.has(formatMinionName(minion)),
     );
-    for (const minion of store.lost(orphans, ORPHAN_RETENTION_MS))
+    for (const minion of store.trackOrphans(orphans, ORPHAN_RETENTION_MS))
       toRemove.set(formatMinionName(minion), minion);
   }
   const failed: MinionFailure[] = [];

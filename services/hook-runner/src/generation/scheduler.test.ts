@@ -68,7 +68,7 @@ async function startWorld(
   };
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
-  telemetry.generationBegan = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
+  telemetry.generationStarted = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
   const never = new AbortController().signal;
   const scheduler = createScheduler(config, { bus: { request }, store, runner, telemetry }, () => nowMs);
   /**
@@ -78,7 +78,7 @@ async function startWorld(
   const run = async (afterMs = 0): Promise<number> => {
     nowMs += afterMs;
     for (;;) {
-      const next = await scheduler.generateIfDue({ taking: never, hooks: never });
+      const next = await scheduler.generateIfDue({ intake: never, hooks: never });
       if (next !== 'more') return next?.pauseMs ?? assert.fail('a round names its pause');
     }
   };
@@ -90,12 +90,12 @@ async function startWorld(
     },
     touch(id?: string, options: { gone?: boolean } = {}) {
       store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], options);
-      scheduler.noteChange();
+      scheduler.recordChange();
     },
     policies: (id: string) => getPolicyFolders(dir, 'east', id).current,
     compiled,
     estate,
-    left: () => store.pending()?.touched,
+    left: () => store.readPending()?.touched,
     dueInMs: store.dueInMs,
     count: () => store.history(50).length,
     [Symbol.asyncDispose]: () => resources.disposeAsync(),

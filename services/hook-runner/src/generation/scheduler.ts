@@ -15,7 +15,7 @@ import { computeGenerationBackoff, INITIAL_RETRY_MS } from './retry-delays.ts';
  */
 export type GenerationScheduler = {
   /** Call this after recording a change in the store, and then wake the job. */
-  noteChange(): void;
+  recordChange(): void;
   /**
    * Runs one round of the job, which is at most one generation.
    * @throws any error from the store
@@ -30,7 +30,7 @@ export const SCHEDULER_POLL_MS = 60_000;
  * Set when the last generation failed as a whole. The next one starts at `latestMs`, or at `earliestMs` if there is a
  * change.
  */
-type Retry = { why: string; failures: number; earliestMs: number; latestMs: number };
+type Retry = { reason: string; failures: number; earliestMs: number; latestMs: number };
 
 export function createScheduler(
   config: HookRunnerConfig,
@@ -51,14 +51,14 @@ export function createScheduler(
     return trace;
   };
   const planRetry = (id: string, { why, initialMs }: GenerationFailure): Retry => {
-    const wait = computeGenerationBackoff(why === retry?.why ? retry.failures + 1 : 1, initialMs);
-    telemetry.generationWaits(id, wait);
+    const wait = computeGenerationBackoff(why === retry?.reason ? retry.failures + 1 : 1, initialMs);
+    telemetry.generationRetryScheduled(id, wait);
     const { failures, atLeastMs, atMostMs } = wait;
-    return { why, failures, earliestMs: nowMs() + atLeastMs, latestMs: nowMs() + atMostMs };
+    return { reason: why, failures, earliestMs: nowMs() + atLeastMs, latestMs: nowMs() + atMostMs };
   };
   const generateIfDue = async (stop: GenerationDeps['stop']): Promise<NextRound> => {
     if (lastId === undefined) {
-      await checkPolicyFolders(config, store, telemetry, stop.taking);
+      await checkPolicyFolders(config, store, telemetry, stop.intake);
       lastId = store.history(1)[0]?.id ?? '';
     }
     if (isFromFuture(Date.parse(lastId)) && !deps.dateGuard?.isSetBack()) {
@@ -71,8 +71,8 @@ export function createScheduler(
     // Read this before `pending()`. In the opposite order, a retry that became due between the two reads would be
     // missed.
     const dueInMs = store.dueInMs() ?? SCHEDULER_POLL_MS;
-    const isWaiting = store.pending() !== undefined;
-    telemetry.changesWait(isWaiting);
+    const isWaiting = store.readPending() !== undefined;
+    telemetry.setChangesPending(isWaiting);
     if (!isWaiting) {
       takeChanges();
       return { pauseMs: Math.min(dueInMs, SCHEDULER_POLL_MS) };
@@ -80,11 +80,11 @@ export function createScheduler(
     // Count the estate's totals during the debounce delay. They stay valid unless another change arrives.
     const changesBefore = changes;
     const earlyTotals = fetchEstateTotals(deps.bus);
-    await pause(config.generationDebounceMs, stop.taking);
+    await pause(config.generationDebounceMs, stop.intake);
     const totals = changes === changesBefore ? earlyTotals : undefined;
     const trace = takeChanges();
-    const pending = store.pending();
-    if (stop.taking.aborted || pending === undefined) return 'more';
+    const pending = store.readPending();
+    if (stop.intake.aborted || pending === undefined) return 'more';
     const id = nextId(lastId);
     lastId = id;
     const failure = await withSpan(
@@ -94,12 +94,12 @@ export function createScheduler(
       (failed) => failed && 'failed',
     );
     retry = failure && planRetry(id, failure);
-    telemetry.changesWait(failure !== undefined);
+    telemetry.setChangesPending(failure !== undefined);
     return 'more';
   };
 
   return {
-    noteChange() {
+    recordChange() {
       changes += 1;
       firstTrace ??= getCurrentTrace();
     },
@@ -128,7 +128,7 @@ async function generateOnce(
       ? undefined
       : { why: reason, initialMs: SCHEDULER_POLL_MS };
   } catch (error) {
-    deps.telemetry.generationBroken(id, error);
+    deps.telemetry.generationInterrupted(id, error);
     return { why: String(error), initialMs: INITIAL_RETRY_MS };
   }
 }

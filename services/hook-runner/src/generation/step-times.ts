@@ -9,7 +9,7 @@ export const GENERATION_STEPS = {
   swap: 'Swap node configurations',
   finishedHooks: 'Run node finished hooks',
   remove: 'Remove old node configurations',
-  tell: 'Save generation information',
+  saveInfo: 'Save generation information',
   endHooks: 'Run post generation hooks',
 } as const;
 type Step = (typeof GENERATION_STEPS)[keyof typeof GENERATION_STEPS];

@@ -44,10 +44,10 @@ export function startHistoryCopy(
 ): HistoryCopy {
   const failover = trackFailover({ store, lease, telemetry }, options.failover);
   const capacity = createHistoryCapacity(options.maxBytes, {
-    readSize: () => bus.readStreamEnds(HOOK_HISTORY_STREAM),
+    readSize: () => bus.readStreamBounds(HOOK_HISTORY_STREAM),
     async dropHistory(bytes) {
       if (failover.giveUp()) return false;
-      const droppedRows = store.rows.forgetOldest(bytes);
+      const droppedRows = store.rows.pruneOldest(bytes);
       await lease.write(droppedRows.map(toEntry));
       if (droppedRows.length > 0) telemetry.historyShortened();
       return droppedRows.length > 0;
@@ -64,7 +64,7 @@ export function startHistoryCopy(
     // Skip any row that is too large for a message, so that it does not block the others.
     const maxRowBytes = Math.min(LIMITS.natsPayloadBytes, capacity.policyBytes()) - HEADER_BYTES;
     const rows = changedRows.filter(({ payload }) => payload.length < maxRowBytes);
-    if (failover.isOn()) await capacity.makeRoomFor(rows);
+    if (failover.isOn()) await capacity.ensureCapacity(rows);
     await lease.write(rows.map(toEntry));
   };
   const sendChanges = async (): Promise<NextRound> => {

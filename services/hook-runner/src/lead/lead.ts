@@ -43,11 +43,11 @@ export type LeadershipDeps = {
   config: HookRunnerConfig;
   bus: Bus;
   telemetry: Telemetry;
-  fitness: Pick<FitnessMonitor, 'standsDown' | 'nextChange'>;
+  fitness: Pick<FitnessMonitor, 'isStandingDown' | 'nextChange'>;
   dateGuard: DateWatch;
   readStandbyVitals(): Promise<ServiceVitals>;
   /** Reports whether this runner leads or could take over now. */
-  noteCanLead(canLead: boolean): void;
+  setCanLead(canLead: boolean): void;
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
   /** @param term undefined for a leader without a lease */
@@ -59,17 +59,17 @@ export type LeadershipDeps = {
  * lock plus a fence number that every store write checks. Across state folders, it is a lease in HOOK_HISTORY.
  */
 export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal): Promise<void> {
-  const { config, bus, telemetry, fitness, noteCanLead } = deps;
+  const { config, bus, telemetry, fitness, setCanLead } = deps;
   const lockFile = path.join(config.stateDir, 'leader.lock');
   const change = fitness.nextChange();
   const signal = AbortSignal.any([stopping, change]);
   using standbyResources = new DisposableStack();
   standbyResources.use(bus.serveVitals('hook-runner', deps.readStandbyVitals));
-  if (fitness.standsDown()) return await waitForAbort(signal);
+  if (fitness.isStandingDown()) return await waitForAbort(signal);
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
-  noteCanLead(config.failover !== 'standby');
-  using _resetCanLead = { [Symbol.dispose]: () => noteCanLead(false) };
-  using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
+  setCanLead(config.failover !== 'standby');
+  using _resetCanLead = { [Symbol.dispose]: () => setCanLead(false) };
+  using lock = await acquireFileLock(lockFile, signal, () => telemetry.waitingForLock(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
   using lead = openLeadership(
@@ -79,14 +79,14 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
     () => lease?.isHeld() !== false,
   );
   const { store } = lead;
-  if (config.historyCopy) store.lineage.noteOpened();
+  if (config.historyCopy) store.lineage.recordOpened();
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
   await terminateOrphans(store, config.graceMs, telemetry);
   await using leaseResources = new AsyncDisposableStack();
   let copy: HistoryCopy | undefined;
   if (config.historyCopy) {
     const claim = await waitForLease(
-      { ...deps, store, lock: buildLockName(lockFile), onLook: noteCanLead },
+      { ...deps, store, lock: buildLockName(lockFile), onPoll: setCanLead },
       stopWaiting,
     );
     if (claim === undefined) return;
@@ -99,11 +99,11 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
     if (stopWaiting.aborted) return;
   }
   standbyResources.dispose();
-  noteCanLead(true);
-  telemetry.leads(lockFile);
-  using _reportEnd = { [Symbol.dispose]: telemetry.leadEnded };
+  setCanLead(true);
+  telemetry.becameLeader(lockFile);
+  using _reportEnd = { [Symbol.dispose]: telemetry.leadershipEnded };
   using _reportLoss = addAbortListener(lead.lost, () =>
-    telemetry.leadLost(lockFile, lease?.lost.aborted === true),
+    telemetry.leadershipLost(lockFile, lease?.lost.aborted === true),
   );
   await deps.work(lead, change, lease?.term);
   if (change.aborted) copy?.handOver();
@@ -116,8 +116,8 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
 async function waitForOtherReaders({ bus, telemetry }: LeadershipDeps, signal: AbortSignal): Promise<void> {
   const readers = watchReaders(bus);
   for (let isLogged = false; !signal.aborted; isLogged = true) {
-    if ((await readers.look().catch(() => 'none')) === 'none') return;
-    if (!isLogged) telemetry.follows('unknown');
+    if ((await readers.poll().catch(() => 'none')) === 'none') return;
+    if (!isLogged) telemetry.followingLeader('unknown');
     await pause(LEASE_POLL_MS, signal);
   }
 }
@@ -171,7 +171,7 @@ function killHooksOnLeaseLoss(
   telemetry: Telemetry,
 ): Disposable {
   const resources = new DisposableStack();
-  const kill = () => terminateOrphans(lead.store, 0, telemetry).catch(telemetry.leadFailed);
+  const kill = () => terminateOrphans(lead.store, 0, telemetry).catch(telemetry.leadershipFailed);
   resources.use(
     addAbortListener(lease.lost, () => {
       lead.giveUp();
@@ -186,15 +186,17 @@ function killHooksOnLeaseLoss(
  * hooks.
  */
 async function terminateOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
-  const orphans = store.underWay().filter(({ pid, birth }) => readProcessStartTime(pid) === birth);
+  const orphans = store
+    .listRunningProcesses()
+    .filter(({ pid, birth }) => readProcessStartTime(pid) === birth);
   await Promise.all(
     orphans.map(async ({ pid, birth }) => {
       await terminateProcessGroup(pid, graceMs);
       await poll(
-        { limitMs: EXIT_TIMEOUT_MS, pause: EXIT_POLL_MS },
+        { timeoutMs: EXIT_TIMEOUT_MS, pause: EXIT_POLL_MS },
         () => readProcessStartTime(pid) !== birth,
       );
-      telemetry.orphanEnded(pid);
+      telemetry.orphanTerminated(pid);
     }),
   );
 }

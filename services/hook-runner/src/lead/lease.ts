@@ -137,7 +137,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
     },
     async write(entries) {
       const appendBatch = (payload: Uint8Array) =>
-        bus.appendTogether([...entries, { subject: HOOK_LEASE_SUBJECT, payload }], seq);
+        bus.appendEntries([...entries, { subject: HOOK_LEASE_SUBJECT, payload }], seq);
       if (await renewWith(appendBatch)) return;
       for (const entry of entries) {
         await renewIfDue();

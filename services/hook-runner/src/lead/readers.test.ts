@@ -10,7 +10,7 @@ async function runPolls(polls: string) {
       currentPoll === '!' ? Promise.reject(new Error('no NATS')) : Number(currentPoll === 'r'),
   });
   let presence: string | undefined;
-  for (currentPoll of polls) presence = await readers.look();
+  for (currentPoll of polls) presence = await readers.poll();
   return presence;
 }
 

@@ -21,7 +21,7 @@ export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
   let [sightings, misses] = [0, 0];
   return {
     /** @throws ColonnadeError if NATS does not respond and no reader has been seen yet */
-    async look(): Promise<ReaderPresence> {
+    async poll(): Promise<ReaderPresence> {
       try {
         const pulls = await Promise.all([hooksConsumer, affectedMinionsConsumer].map(bus.countPulls));
         if (pulls.some((count) => count > 0)) {
@@ -36,7 +36,7 @@ export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
       return misses > sightings ? 'none' : 'lately';
     },
     /** Call this when the reader turns out to hold the lease, which is the more reliable signal. */
-    forget(): void {
+    reset(): void {
       sightings = 0;
     },
   };

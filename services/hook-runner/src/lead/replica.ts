@@ -30,7 +30,7 @@ export type HistoryReplica = {
   /** Whether the replica was recently up to date. */
   isCurrent(): boolean;
   /** Makes the next `advance` start over. */
-  forget(): void;
+  reset(): void;
 };
 
 export function createHistoryReplica(bus: Bus, store: RunStore, config: Config): HistoryReplica {
@@ -39,7 +39,7 @@ export function createHistoryReplica(bus: Bus, store: RunStore, config: Config):
   return {
     position: () => state?.afterSeq ?? 0,
     isCurrent,
-    forget() {
+    reset() {
       state = undefined;
     },
     async advance(hasPolicies) {
@@ -53,7 +53,7 @@ export function createHistoryReplica(bus: Bus, store: RunStore, config: Config):
         state.currentMs = requestedMs;
         return false;
       }
-      const changed = store.rows.policiesIn(page.rows);
+      const changed = store.rows.extractPolicies(page.rows);
       if (hasPolicies) await writePolicies(config, changed);
       store.rows.apply(page.rows);
       state.afterSeq = page.lastSeq;

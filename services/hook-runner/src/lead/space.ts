@@ -36,7 +36,7 @@ export function createHistoryCapacity(initialMaxBytes: number, stream: Stream) {
     async readLimit(): Promise<void> {
       ({ maxBytes } = await stream.readSize());
     },
-    async makeRoomFor(rows: readonly HistoryRow[]): Promise<void> {
+    async ensureCapacity(rows: readonly HistoryRow[]): Promise<void> {
       const bytes = rows.reduce((sum, { payload }) => sum + payload.length + MESSAGE_OVERHEAD_BYTES, 0);
       const excess = () => usedBytes + bytes - maxBytes * FULL_SHARE;
       while (excess() > 0) {

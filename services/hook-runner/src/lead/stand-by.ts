@@ -25,7 +25,7 @@ export type StandbyDeps = {
   /** Identifies the lock of the state folder, which this process holds. */
   lock: string;
   /** Called after each poll. `canLead` says whether this runner could take over. */
-  onLook(canLead: boolean): void;
+  onPoll(canLead: boolean): void;
 };
 
 export type LeaseClaim = {
@@ -60,8 +60,8 @@ export async function waitForLease(deps: StandbyDeps, signal: AbortSignal): Prom
       claimed.abort();
     },
     logFailure(error) {
-      deps.onLook(false);
-      deps.telemetry.leadFailed(error);
+      deps.onPoll(false);
+      deps.telemetry.leadershipFailed(error);
     },
   });
   await waitForAbort(AbortSignal.any([signal, claimed.signal]));
@@ -77,24 +77,24 @@ function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
   const isStandby = config.failover === 'standby';
   let loggedLeader: string | undefined;
   const logLeader = (leader: string) => {
-    if (loggedLeader !== leader) telemetry.follows(leader);
+    if (loggedLeader !== leader) telemetry.followingLeader(leader);
     loggedLeader = leader;
   };
   return async () => {
-    const quietPolls = watch.beginLook();
-    const observed = watch.note(await readLease(bus));
+    const quietPolls = watch.beginPoll();
+    const observed = watch.recordLease(await readLease(bus));
     // If there is no lease, the stream is new and its sequence numbers have restarted.
-    if (observed === undefined) replica.forget();
+    if (observed === undefined) replica.reset();
     const { folder, hasLedAlone } = store.lineage.read();
     const isOwn = !watch.isAlive() && (observed?.folder === folder || (hasLedAlone && !isStandby));
     if (observed !== undefined && !isOwn && (await replica.advance(observed.has_policies))) {
       // Keep reading until a page comes back empty. Even a single lease renewal counts as a page.
-      watch.endLook(quietPolls);
+      watch.endPoll(quietPolls);
       return 'more';
     }
     const canLead =
       !isStandby || (observed !== undefined && (isOwn || observed.has_policies) && !watch.isOutdated());
-    deps.onLook(canLead);
+    deps.onPoll(canLead);
     const isFree =
       observed === undefined ||
       observed.lock === lock ||
@@ -102,16 +102,16 @@ function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
       (observed.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
     const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LEASE_POLL_MS;
     if (!canLead || !(isFree || isExpired)) {
-      watch.endLook(0);
-      readers.forget();
+      watch.endPoll(0);
+      readers.reset();
       return logLeader(observed?.host ?? 'unknown');
     }
-    const others = await readers.look();
-    if (others === 'now') watch.noteReader();
+    const others = await readers.poll();
+    if (others === 'now') watch.recordReader();
     if (others !== 'none') return logLeader('unknown');
     if (isFree || (quietPolls >= QUIET_POLLS && watch.silentMs() >= TAKEOVER_MS))
       return await claim(deps, observed, isOwn ? undefined : replica);
-    return watch.endLook(quietPolls + 1);
+    return watch.endPoll(quietPolls + 1);
   };
 }
 
@@ -123,7 +123,7 @@ async function claim(
   const lineage = store.lineage.read();
   const replica = observed && followed && { ...followed, hasPolicies: observed.has_policies };
   // A replica adopts the new folder name only once it has caught up, so a restart before then rebuilds it.
-  const folder = replica === undefined ? store.lineage.name() : randomUUID();
+  const folder = replica === undefined ? store.lineage.ensureName() : randomUUID();
   const hasPolicies =
     config.failover !== undefined && observed?.has_policies === true && !lineage.hasLedAlone;
   const record = { term: randomUUID(), host: hostname(), lock, folder, has_policies: hasPolicies };
@@ -141,22 +141,22 @@ function createLeaseWatch(lock: string) {
      * Resets the count, so that it stays at 0 if this poll fails.
      * @returns how many consecutive polls have found no active runner
      */
-    beginLook(): number {
+    beginPoll(): number {
       const [count, gapMs] = [quietPolls, performance.now() - polledMs];
       silentMs += Math.min(gapMs, MAX_POLL_GAP_MS);
       [quietPolls, polledMs] = [0, performance.now()];
       return gapMs > MAX_POLL_GAP_MS ? 0 : count;
     },
-    endLook(count: number): void {
+    endPoll(count: number): void {
       quietPolls = count;
     },
-    note(observed: ObservedLease | undefined): ObservedLease | undefined {
+    recordLease(observed: ObservedLease | undefined): ObservedLease | undefined {
       if (observed === undefined || observed.seq === newest?.seq) return observed;
       isAlive ||= newest !== undefined && observed.lock !== lock && observed.seq > newest.seq;
       [newest, silentMs, polledMs, isOutdated] = [observed, 0, performance.now(), false];
       return observed;
     },
-    noteReader(): void {
+    recordReader(): void {
       isOutdated ||= silentMs >= UNLEASED_MS;
     },
     silentMs: () => silentMs,

@@ -33,7 +33,7 @@ export async function takeOver(
 ): Promise<HistoryCopy> {
   const { config, bus, store } = deps;
   const { lease, replica } = claim;
-  const { maxBytes, messages } = await bus.readStreamEnds(HOOK_HISTORY_STREAM);
+  const { maxBytes, messages } = await bus.readStreamBounds(HOOK_HISTORY_STREAM);
   if (replica !== undefined) {
     while (await replica.advance(replica.hasPolicies)) await lease.renewIfDue();
     if (replica.position() < lease.claimSeq) throw staleReadError();
@@ -42,7 +42,7 @@ export async function takeOver(
   }
   // The stream is new and contains only the lease, so copy the whole history.
   if (claim.isFirst && messages === 1) store.rows.untrack();
-  store.lineage.noteLeased();
+  store.lineage.recordLeased();
   await trackChanges({ ...deps, lease });
   const failoverMode = config.isFailoverOptional ? 'optional' : 'required';
   const failover = config.failover === undefined ? 'off' : failoverMode;
@@ -62,7 +62,7 @@ export async function sharePolicies({ config, store, telemetry }: Deps, claim: L
   if (config.failover === undefined) return;
   let [tooLarge, unreadable] = [0, 0];
   await forEachConcurrently(await listMinionFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
-    if (!shared.isOn()) return;
+    if (!shared.isEnabled()) return;
     const folders = getPolicyFolders(config.stateDir, minion.master, minion.id);
     const packed = await repairFolders(folders)
       .then(() => packPolicy(folders.current))
@@ -75,13 +75,13 @@ export async function sharePolicies({ config, store, telemetry }: Deps, claim: L
   });
   if (tooLarge > 0) telemetry.policiesNotShared(tooLarge);
   if (tooLarge > 0 || unreadable > 0) return;
-  await store.copied();
-  if (shared.isOn()) claim.lease.amend({ has_policies: true });
+  await store.waitUntilCopied();
+  if (shared.isEnabled()) claim.lease.amend({ has_policies: true });
 }
 
 /** Rebuilds the refresh queue, whose files were on the previous leader's host. */
 async function requeueRefreshes({ config, store, dateGuard }: Deps): Promise<void> {
   const since = new Date(dateGuard.earliestNowMs() - config.refreshKeepMs).toISOString();
-  for (const { id, updated } of store.generations.unrefreshed(since))
+  for (const { id, updated } of store.generations.listUnrefreshed(since))
     await queueRefresh(config.stateDir, id, updated);
 }

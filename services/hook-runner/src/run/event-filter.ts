@@ -39,9 +39,9 @@ export function wantsEvent({ events }: DeclaredEvents, name: EventName): boolean
 }
 
 /** Selects the hooks that want the event with these variables. */
-export function selectHooks<Hook extends { stated: DeclaredEvents }>(
+export function selectHooks<Hook extends { declared: DeclaredEvents }>(
   hooks: readonly Hook[],
   { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_TYPE: type = '' }: Readonly<Record<string, string>>,
 ): Hook[] {
-  return hooks.filter(({ stated }) => wantsEvent(stated, { service, type }));
+  return hooks.filter(({ declared }) => wantsEvent(declared, { service, type }));
 }

@@ -39,7 +39,7 @@ export function isRefreshHook(name: string): boolean {
 export type Hook = {
   name: string;
   file: string;
-  stated: DeclaredTimeouts & DeclaredEvents;
+  declared: DeclaredTimeouts & DeclaredEvents;
   /** Why the hook cannot be run. Such a hook counts as failed rather than missing. */
   fault: string | undefined;
   /** Set if other users could tamper with the hook. The hook still runs. */
@@ -92,7 +92,13 @@ async function classify(
   // Editors lock a file with a hidden link to nothing.
   if (stats === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(rawPath))) {
     const problem = 'could not be started: it is a broken link; repair or remove it';
-    return { name, file: path.join(folder, name), stated: { faults: [] }, unsafe: undefined, fault: problem };
+    return {
+      name,
+      file: path.join(folder, name),
+      declared: { faults: [] },
+      unsafe: undefined,
+      fault: problem,
+    };
   }
   if (!stats?.isFile()) return { name, why: 'not a regular file' };
   const executable = await access(rawPath, constants.X_OK).then(
@@ -104,7 +110,7 @@ async function classify(
   return {
     name,
     file: path.join(folder, name),
-    stated: await readHead(rawPath, folder),
+    declared: await readHead(rawPath, folder),
     unsafe:
       findPermissionProblem('the file', stats) ??
       findPermissionProblem('its folder', await stat(folder).catch(() => stats)),
@@ -130,7 +136,7 @@ function findPermissionProblem(label: string, { mode, uid }: Stats): string | un
 }
 
 /** A hook that is executable but not readable gets the default timeouts, and every event. */
-async function readHead(file: Buffer, folder: string): Promise<Hook['stated']> {
+async function readHead(file: Buffer, folder: string): Promise<Hook['declared']> {
   try {
     await using handle = await open(file, 'r');
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);

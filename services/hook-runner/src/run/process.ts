@@ -23,7 +23,7 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
  */
 export async function terminateProcessGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;
-  const pollOptions = { limitMs: graceMs + POLL_MS, pause: POLL_MS };
+  const pollOptions = { timeoutMs: graceMs + POLL_MS, pause: POLL_MS };
   if (!(await poll(pollOptions, () => !signalGroup(groupId, 0)))) signalGroup(groupId, 'SIGKILL');
 }
 

@@ -104,7 +104,7 @@ export async function runHook(
   if (child instanceof Error)
     return finish({ status: 'error', reason: await describeStartError(child, command.file) });
   await reportStart(child, command, listener);
-  const { end, why: outcome } = await supervise(child, command, onSlow, signal);
+  const { end, outcome } = await supervise(child, command, onSlow, signal);
   await drain(child);
   return finish(outcome, end);
 }
@@ -174,7 +174,7 @@ async function supervise(
   command: HookCommand,
   onSlow: () => void,
   signal: AbortSignal | undefined,
-): Promise<{ why: ExitOutcome; end: ProcessExit | undefined }> {
+): Promise<{ outcome: ExitOutcome; end: ProcessExit | undefined }> {
   const { timeouts, graceMs } = command;
   const exited = new Promise<ProcessExit>((resolve) => {
     child.once('exit', (code, sig) => resolve({ code, signal: sig }));
@@ -193,11 +193,11 @@ async function supervise(
   clearTimeout(warnTimer);
   clearTimeout(killTimer);
   signal?.removeEventListener('abort', stop);
-  if (!('status' in first)) return { why: classifyExit(first), end: first };
+  if (!('status' in first)) return { outcome: classifyExit(first), end: first };
   await terminateProcessGroup(child.pid as number, graceMs);
   const end = await raceTimeout(exited, GIVE_UP_MS);
-  if (end !== undefined) return { why: first, end };
-  return { why: { ...first, reason: `${first.reason}, and is still running` }, end };
+  if (end !== undefined) return { outcome: first, end };
+  return { outcome: { ...first, reason: `${first.reason}, and is still running` }, end };
 }
 
 /**

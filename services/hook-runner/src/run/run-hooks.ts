@@ -21,17 +21,17 @@ export type RunResult = {
 /** Looks up earlier attempts at the same run, and records the current one. */
 export type RunLedger = {
   /** Returns the result of a finished hook, or `begun` if it started but its exit was never recorded. */
-  known(hook: string): HookResult | 'begun' | undefined;
+  find(hook: string): HookResult | 'begun' | undefined;
   /** If this returns a promise, the hook must not start until it resolves. */
-  begun(hook: string): Promise<void> | void;
+  recordBegin(hook: string): Promise<void> | void;
   /** Records the hook's process ID, which is also its process group ID. */
-  started(hook: string, pid: number): void;
-  ended(result: HookResult): void;
+  recordPid(hook: string, pid: number): void;
+  recordResult(result: HookResult): void;
 };
 
 export type RunListener = {
   onIgnored(ignored: readonly IgnoredFile[]): void;
-  onHeadFault(hook: string, problem: string): void;
+  onHeaderProblem(hook: string, problem: string): void;
   onUnsafe(hook: string, reason: string): void;
   onLine(hook: string, stream: 'stdout' | 'stderr', line: string): void;
   onSlow(hook: string, warnMs: number): void;
@@ -41,7 +41,7 @@ export type RunListener = {
 /** A reserved place for one hook. Disposing of it frees the place. */
 export type HookSlot = Disposable & {
   /** Set if the place is on a standby. Returns undefined if the hook certainly did not start there. */
-  runElsewhere?(variables: Record<string, string>): Promise<HookOutcome | undefined>;
+  runOnStandby?(variables: Record<string, string>): Promise<HookOutcome | undefined>;
 };
 
 export type RunOptions = {
@@ -50,7 +50,7 @@ export type RunOptions = {
   timeouts: HookTimeouts;
   parameters: Readonly<Record<string, string>>;
   /** The runner's own environment. Only a few of its variables are passed to hooks. */
-  ownEnv: Readonly<Record<string, string | undefined>>;
+  runnerEnv: Readonly<Record<string, string | undefined>>;
   allowedEnv: readonly string[];
   ignoredSuffixes: readonly string[];
   graceMs: number;
@@ -60,7 +60,7 @@ export type RunOptions = {
   /** Whether to rerun hooks that failed in an earlier attempt. */
   isRetry: boolean;
   /** Chooses where each hook runs. Without it, they all run here. */
-  place?: ((hook: Hook) => Promise<HookSlot>) | undefined;
+  reserveSlot?: ((hook: Hook) => Promise<HookSlot>) | undefined;
 };
 
 /** Describes a failed run by naming the hook and how it exited, without its output. */
@@ -114,7 +114,7 @@ export async function runHooks(
     const hooks = selectHooks(allHooks, options.parameters);
     listener.onIgnored(ignored);
     if (hooks.length === 0) return { status: 'ok', results, notRun: [], fault: undefined };
-    const env = buildEnvironment(options.parameters, options.ownEnv, options.allowedEnv);
+    const env = buildEnvironment(options.parameters, options.runnerEnv, options.allowedEnv);
     const stoppedAt = (index: number): RunResult => {
       const notRun = hooks.slice(index).map(({ name }) => name);
       return { status: 'error', results, notRun, fault: undefined };
@@ -150,7 +150,7 @@ async function runOrReuseResult(
   signal: AbortSignal | undefined,
 ): Promise<HookResult> {
   const { name } = hook;
-  const previous = ledger.known(name);
+  const previous = ledger.find(name);
   const shouldRerun =
     options.isRetry &&
     previous !== undefined &&
@@ -167,7 +167,7 @@ async function runOrReuseResult(
           ({ status }) => (status === 'ok' || status === 'warning' ? undefined : status),
         );
   const result = { hook: name, ...outcome };
-  ledger.ended(result);
+  ledger.recordResult(result);
   listener.onEnd(result);
   return result;
 }
@@ -180,23 +180,23 @@ async function run(
   ledger: RunLedger,
   signal: AbortSignal | undefined,
 ): Promise<HookOutcome> {
-  const { name, file, stated, fault } = hook;
+  const { name, file, declared, fault } = hook;
   if (fault !== undefined) return buildEmptyOutcome('error', fault);
-  for (const headerProblem of stated.faults) listener.onHeadFault(name, headerProblem);
+  for (const headerProblem of declared.faults) listener.onHeaderProblem(name, headerProblem);
   if (hook.unsafe !== undefined) listener.onUnsafe(name, hook.unsafe);
   const timeouts = resolveTimeouts(hook, options.timeouts);
   const { folder, graceMs, captureBytes } = options;
-  using slot = await options.place?.(hook);
-  await ledger.begun(name);
-  if (slot?.runElsewhere !== undefined) {
+  using slot = await options.reserveSlot?.(hook);
+  await ledger.recordBegin(name);
+  if (slot?.runOnStandby !== undefined) {
     using _slow = setTimeout(() => listener.onSlow(name, timeouts.warnMs), timeouts.warnMs);
-    const outcome = await slot.runElsewhere({ ...options.parameters, ...getTraceVariables() });
+    const outcome = await slot.runOnStandby({ ...options.parameters, ...getTraceVariables() });
     if (outcome !== undefined) return outcome;
   }
   return await runHook(
     { file, folder, env: { ...env, ...getTraceVariables() }, timeouts, graceMs, captureBytes },
     {
-      onStart: (pid) => ledger.started(name, pid),
+      onStart: (pid) => ledger.recordPid(name, pid),
       onLine: (stream, line) => listener.onLine(name, stream, line),
       onSlow: (warnMs) => listener.onSlow(name, warnMs),
     },
@@ -204,8 +204,8 @@ async function run(
   );
 }
 
-export function resolveTimeouts({ stated }: Hook, defaults: HookTimeouts): HookTimeouts {
-  return { warnMs: stated.warnMs ?? defaults.warnMs, killMs: stated.killMs ?? defaults.killMs };
+export function resolveTimeouts({ declared }: Hook, defaults: HookTimeouts): HookTimeouts {
+  return { warnMs: declared.warnMs ?? defaults.warnMs, killMs: declared.killMs ?? defaults.killMs };
 }
 
 function getTraceVariables(): Record<string, string> {

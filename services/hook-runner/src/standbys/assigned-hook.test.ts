@@ -12,7 +12,7 @@ after(() => dir[Symbol.asyncDispose]());
 const hook = {
   name: '10',
   file: `${dir.path}/10`,
-  stated: { faults: [] },
+  declared: { faults: [] },
   fault: undefined,
   unsafe: undefined,
 };

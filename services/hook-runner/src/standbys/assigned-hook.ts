@@ -93,7 +93,7 @@ async function execute(
   variables: Record<string, string>,
   signal: AbortSignal,
 ): Promise<HookOutcome> {
-  using listener = telemetry.watchOf(SHARED_EVENT, run);
+  using listener = telemetry.createRunListener(SHARED_EVENT, run);
   if (hook.unsafe !== undefined) listener.onUnsafe(hook.name, hook.unsafe);
   const allowed = Object.entries(variables).filter(([name]) => ALLOWED_VARIABLES.includes(name));
   const command = {

@@ -21,7 +21,7 @@ type Deps = AssignedHookDeps & {
   config: HookRunnerConfig;
   bus: Bus;
   /** Whether this runner takes new hooks from the leader. */
-  mayAssist(): boolean;
+  canAssist(): boolean;
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
 };
@@ -38,7 +38,7 @@ export function openStandbyWorker(deps: Deps): StandbyWorker {
   const reserve = async (from: string, request: ReserveMessage): Promise<void> => {
     const { job, run } = request;
     const hook = await findIdenticalHook(deps, readDigest, request);
-    if (hook === undefined || from !== term.current() || !deps.mayAssist())
+    if (hook === undefined || from !== term.current() || !deps.canAssist())
       return mailbox.send(from, { kind: 'declined', job });
     const assignedHook = acceptHook(deps, { job, run, hook }, (message) => mailbox.send(from, message));
     assigned.set(job, assignedHook);
@@ -56,12 +56,12 @@ export function openStandbyWorker(deps: Deps): StandbyWorker {
   const sendOffer = (): void => {
     const leader = term.current();
     if (leader === undefined) return;
-    const slots = deps.mayAssist() ? config.concurrency : 0;
+    const slots = deps.canAssist() ? config.concurrency : 0;
     mailbox.send(leader, { kind: 'offer', host: config.hostName ?? hostname(), slots });
   };
   return {
     async offer() {
-      term.note(await readLease(bus));
+      term.recordLease(await readLease(bus));
       if (mailbox.isRefused()) telemetry.sharingRefused();
       sendOffer();
     },

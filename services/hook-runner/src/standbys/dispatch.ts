@@ -16,7 +16,7 @@ export type HookDispatcher = Disposable & {
    * Reserves a place for a hook, on the leader if no standby accepts it.
    * @throws ColonnadeError `unavailable` if the leader is stopping
    */
-  place(run: string, hook: Hook): Promise<HookSlot>;
+  reserveSlot(run: string, hook: Hook): Promise<HookSlot>;
 };
 
 type Deps = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry: Telemetry };
@@ -25,13 +25,13 @@ type Deps = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry
 export function openDispatcher(
   deps: Deps,
   term: string,
-  stop: { taking: AbortSignal; hooks: AbortSignal },
+  stop: { intake: AbortSignal; hooks: AbortSignal },
 ): HookDispatcher {
   const slots = createSlotPool(deps.config.concurrency, deps.telemetry);
   const readDigest = createHookDigestReader(deps.telemetry.sharingFailed);
   const remotes = new Map<string, RemoteHook>();
   const mailbox = openMailbox(deps, term, (from, message) => {
-    if (message.kind === 'offer') slots.noteOffer(from, message);
+    if (message.kind === 'offer') slots.recordOffer(from, message);
     else remotes.get(message.job)?.receive(message);
   });
   const openRemote = (
@@ -42,7 +42,7 @@ export function openDispatcher(
     remotes.set(remote.job, remote);
     return {
       reserve: remote.reserve,
-      runElsewhere: (variables) => remote.start(variables, stop.hooks),
+      runOnStandby: (variables) => remote.start(variables, stop.hooks),
       [Symbol.dispose]() {
         mailbox.send(address, { kind: 'release', job: remote.job });
         remotes.delete(remote.job);
@@ -50,10 +50,10 @@ export function openDispatcher(
       },
     };
   };
-  const reserveSlot: HookDispatcher['place'] = async (run, hook) => {
+  const reserveSlot: HookDispatcher['reserveSlot'] = async (run, hook) => {
     const digest = await readDigest(hook.file);
-    const slot = await slots.take(digest === undefined ? undefined : hook.name);
-    if (stop.taking.aborted) {
+    const slot = await slots.acquire(digest === undefined ? undefined : hook.name);
+    if (stop.intake.aborted) {
       slot[Symbol.dispose]();
       throw new ColonnadeError('unavailable', 'hook-runner is stopping');
     }
@@ -64,5 +64,5 @@ export function openDispatcher(
     remote[Symbol.dispose]();
     return await reserveSlot(run, hook);
   };
-  return { capacity: slots.total, place: reserveSlot, [Symbol.dispose]: mailbox[Symbol.dispose] };
+  return { capacity: slots.total, reserveSlot, [Symbol.dispose]: mailbox[Symbol.dispose] };
 }

@@ -1,7 +1,7 @@
 import { LEASE_HOLD_MS, type ObservedLease } from '../lead/lease.ts';
 
 export type TermWatch = Disposable & {
-  note(lease: ObservedLease | undefined): void;
+  recordLease(lease: ObservedLease | undefined): void;
   /** Returns the leader's term, unless its lease may have run out. */
   current(): string | undefined;
 };
@@ -13,7 +13,7 @@ export function followTerm(onEnd: () => void): TermWatch {
   const current = () => (newest && performance.now() - newest.atMs < LEASE_HOLD_MS ? newest.term : undefined);
   return {
     current,
-    note(lease) {
+    recordLease(lease) {
       if (lease === undefined || lease.seq === newest?.seq) return;
       // A lower number comes from a lagging server or, if no renewal follows, from a recreated stream.
       if (lease.seq < (newest?.seq ?? 0) && current() !== undefined) return;

@@ -17,17 +17,17 @@ export type Standby = Load & {
 export type RunnerSlot = Disposable & { standby: Standby | undefined };
 
 export type SlotPool = {
-  noteOffer(address: string, offer: { host: string; slots: number }): void;
+  recordOffer(address: string, offer: { host: string; slots: number }): void;
   total(): number;
   /**
    * Waits for a slot on the least busy runner. A standby wins a tie, because the leader has other work.
    * @param hook undefined if only the leader may run it
    */
-  take(hook: string | undefined): Promise<RunnerSlot>;
+  acquire(hook: string | undefined): Promise<RunnerSlot>;
 };
 
 /** Counts the hooks on each runner. Only the leader hands them out, so it doesn't have to ask who is busy. */
-export function createSlotPool(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffers'>): SlotPool {
+export function createSlotPool(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffered'>): SlotPool {
   const leaderLoad: Load = { slots: ownSlots, used: 0 };
   const standbys = new Map<string, Standby>();
   let change = Promise.withResolvers<void>();
@@ -58,8 +58,8 @@ export function createSlotPool(ownSlots: number, telemetry: Pick<Telemetry, 'sta
     };
   };
   return {
-    noteOffer(address, { host, slots }) {
-      if (!standbys.has(address) && slots > 0) telemetry.standbyOffers(host, slots);
+    recordOffer(address, { host, slots }) {
+      if (!standbys.has(address) && slots > 0) telemetry.standbyOffered(host, slots);
       const standby = standbys.get(address) ?? { address, host, used: 0, declinedMs: new Map() };
       standbys.set(address, Object.assign(standby, { slots, offeredMs: performance.now() }));
       notifyChange();
@@ -71,7 +71,7 @@ export function createSlotPool(ownSlots: number, telemetry: Pick<Telemetry, 'sta
         Math.max(standby.used, offers.has(standby) ? standby.slots : 0);
       return [...standbys.values()].reduce((sum, standby) => sum + getCapacity(standby), ownSlots);
     },
-    async take(hook) {
+    async acquire(hook) {
       for (; ; await change.promise) {
         const slot = tryAcquire(hook);
         if (slot !== undefined) return slot;

@@ -27,11 +27,11 @@ export type EventRetries = {
    */
   add(failed: FailedEvent, delayMs: number): void;
   /** Returns the events that are due, most overdue first. */
-  due(limit: number): readonly WaitingEvent[];
+  listDue(limit: number): readonly WaitingEvent[];
   /** Schedules the next attempt in `delayMs` milliseconds. */
   postpone(run: string, tries: number, delayMs: number): void;
   /** Makes the event due immediately at an admin's request, and resets its backoff. */
-  noteAsked(run: string): void;
+  requestRetry(run: string): void;
   drop(run: string): void;
   /**
    * Stops retrying the event, but keeps it so that `find` still works after the stream has dropped it. If too many
@@ -42,7 +42,7 @@ export type EventRetries = {
   find(seq: number): FailedEvent | undefined;
   count(): { waiting: number; given_up: number };
   /** Removes abandoned events that first failed before this time. */
-  forgetBefore(ms: number): void;
+  pruneBefore(ms: number): void;
 };
 
 type StoredTrace = { trace: string | null };
@@ -76,7 +76,7 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
           ...[run, subject, seq, payload, storedTrace, nowMs(), Math.ceil(nowMs() + delayMs)],
         );
       }),
-    due: (limit) =>
+    listDue: (limit) =>
       db
         .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
           `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
@@ -91,7 +91,7 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
           ...[tries, Math.ceil(nowMs() + delayMs), nowMs(), run],
         ),
       ),
-    noteAsked: (run) =>
+    requestRetry: (run) =>
       write(() =>
         db.run(
           'UPDATE retries SET is_asked = 1, tries = 1, due_ms = ? WHERE run = ?',
@@ -115,7 +115,7 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
         seq,
       ),
     count: () => ({ waiting: countDue('<'), given_up: countDue('=') }),
-    forgetBefore: (ms) =>
+    pruneBefore: (ms) =>
       write(() => db.run('DELETE FROM retries WHERE due_ms = ? AND since_ms < ?', NEVER, ms)),
   };
 }

@@ -42,7 +42,7 @@ export type GenerationSummary = Omit<GenerationRecord, 'updated' | 'failed' | 'r
 };
 
 /** A minion to retry. `gone` means that its folder could not be removed. */
-export type MinionRetry = { minion: MinionName; inMs: number; tries: number; gone: boolean };
+export type MinionRetry = { minion: MinionName; delayMs: number; tries: number; gone: boolean };
 
 export type SwappedPolicy = { minion: AffectedMinionInfo; digest: string };
 
@@ -54,17 +54,17 @@ export type GenerationStore = {
    * for the disk.
    */
   touch(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
-  pending(): PendingChanges | undefined;
+  readPending(): PendingChanges | undefined;
   /** Returns the ten most recent causes. If several changes touch the same minions, only the last one is kept. */
-  causesOf(pending: PendingChanges): string[];
+  listCauses(pending: PendingChanges): string[];
   /** Milliseconds until the next minion retry, or undefined if none is scheduled. */
   dueInMs(): number | undefined;
   /**
    * Returns the digests of the active policies, keyed by `master/id`. Omits minions whose digest is unknown, such as
    * during a swap.
    */
-  digestsOf(minions: readonly MinionName[]): ReadonlyMap<string, string>;
-  digests(): ReadonlyMap<string, string>;
+  readDigests(minions: readonly MinionName[]): ReadonlyMap<string, string>;
+  readAllDigests(): ReadonlyMap<string, string>;
   /** Forgets the digests of minions whose folders may no longer match them, and touches those minions. */
   forgetDigests(minions: readonly MinionName[]): void;
   /**
@@ -76,14 +76,14 @@ export type GenerationStore = {
    * Records that the new policies are active.
    * @param pendingHooksGeneration the generation whose node-finished hooks still have to run for these minions
    */
-  noteSwapped(swapped: readonly SwappedPolicy[], pendingHooksGeneration: string | undefined): void;
+  recordSwapped(swapped: readonly SwappedPolicy[], pendingHooksGeneration: string | undefined): void;
   /**
    * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
    */
-  swapped(): readonly AffectedMinionInfo[];
+  listSwapped(): readonly AffectedMinionInfo[];
   /** Returns the swapped minions whose node-finished hooks have not completed, each with its generation. */
-  owed(): readonly { minion: AffectedMinionInfo; generation: string }[];
-  noteFinished(minion: MinionName): void;
+  listPendingHooks(): readonly { minion: AffectedMinionInfo; generation: string }[];
+  recordHooksFinished(minion: MinionName): void;
   forget(minion: MinionName): void;
   /**
    * Ends a generation in one transaction: stores the outcome, clears the changes in `pending` (if it is undefined, they
@@ -99,20 +99,20 @@ export type GenerationStore = {
    * Replaces the set of folders that have no minion.
    * @returns those that have been orphaned for at least `minAgeMs`
    */
-  lost(minions: readonly MinionName[], minAgeMs: number): readonly MinionName[];
+  trackOrphans(minions: readonly MinionName[], minAgeMs: number): readonly MinionName[];
   /** @param minions the list that was queued, as `master/id` */
-  noteRefresh(generation: string, outcome: 'notified' | 'dropped', minions: readonly string[]): void;
+  recordRefresh(generation: string, outcome: 'notified' | 'dropped', minions: readonly string[]): void;
   /** Whether the list that was sent or dropped had exactly the updated minions. A customized hook may queue fewer. */
   isFullyQueued(record: GenerationRecord): boolean;
   /** Returns generations last to first, whatever their dates, optionally only those that ran before `before`. */
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
   /** Returns the generations after `since` whose minions are still waiting for a refresh. */
-  unrefreshed(since: string): readonly GenerationRecord[];
-  forgetBefore(ms: number): void;
+  listUnrefreshed(since: string): readonly GenerationRecord[];
+  pruneBefore(ms: number): void;
   /** The oldest generation whose event has not been published yet. */
   nextUnpublished(): string | undefined;
-  notePublished(id: string): void;
+  markPublished(id: string): void;
 };
 
 /** A list's digest has its own row in `refreshes`, because a new column would prevent a rollback to 0.5.0. */
@@ -133,12 +133,12 @@ export function createGenerationStore(
       write(() => {
         for (const touch of dedupeTouches(touched)) touches.add(touch, options);
       }),
-    pending: touches.pending,
+    readPending: touches.readPending,
     dueInMs: touches.dueInMs,
-    causesOf: touches.causesOf,
-    notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
+    listCauses: touches.listCauses,
+    markPublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
     ...createPolicyMethods(db, write, shared),
-    lost: (minions, minAgeMs) => trackOrphans(db, write, minions, dateGuard.trustedNowMs(), minAgeMs),
+    trackOrphans: (minions, minAgeMs) => trackOrphans(db, write, minions, dateGuard.trustedNowMs(), minAgeMs),
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
@@ -155,17 +155,17 @@ export function createGenerationStore(
         if (pending !== undefined) touches.drop(pending, checked);
         shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? checked : undefined);
         db.run('DELETE FROM swapped');
-        for (const { minion, inMs, ...options } of retries)
-          touches.add(toMinionTouch(minion), { ...options, inMs });
+        for (const { minion, delayMs, ...options } of retries)
+          touches.add(toMinionTouch(minion), { ...options, delayMs });
       }),
     ...createRecordQueries(db),
-    noteRefresh: (generation, outcome, minions) =>
+    recordRefresh: (generation, outcome, minions) =>
       write(() => {
         const put = 'INSERT OR REPLACE INTO refreshes (generation, outcome, at_ms) VALUES (?, ?, ?)';
         db.run(put, generation, outcome, nowMs());
         db.run(put, getListKey(generation), hashMinionList(minions), nowMs());
       }),
-    forgetBefore: (ms) =>
+    pruneBefore: (ms) =>
       write(() => {
         db.run('DELETE FROM generations WHERE id < ?', new Date(ms).toISOString());
         db.run('DELETE FROM refreshes WHERE at_ms < ?', ms);
@@ -175,12 +175,12 @@ export function createGenerationStore(
 
 function createRecordQueries(
   db: Database,
-): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'unrefreshed' | 'isFullyQueued'> {
+): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'listUnrefreshed' | 'isFullyQueued'> {
   return {
     isFullyQueued: ({ id, updated }) =>
       db.get<{ outcome: string }>('SELECT outcome FROM refreshes WHERE generation = ?', getListKey(id))
         ?.outcome === hashMinionList(updated),
-    unrefreshed: (since) =>
+    listUnrefreshed: (since) =>
       db
         .all<{ record: string }>(
           `SELECT record FROM generations WHERE id > ? AND id NOT IN (SELECT generation FROM refreshes)
@@ -265,18 +265,18 @@ function createPolicyMethods(
         generation: owed ?? '',
       }));
   return {
-    digestsOf(minions) {
+    readDigests(minions) {
       const rows = db.all<DigestRow>(
         'SELECT minion, digest FROM policies WHERE minion IN (SELECT value FROM json_each(?))',
         JSON.stringify(minions.map(formatMinionName)),
       );
       return toDigestMap(rows);
     },
-    digests: () => toDigestMap(db.all<DigestRow>('SELECT minion, digest FROM policies')),
+    readAllDigests: () => toDigestMap(db.all<DigestRow>('SELECT minion, digest FROM policies')),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
     // No need to sync. Losing this write is the same as crashing just before it: the next generation reads the files
     // instead.
-    noteSwapped: (minions, pendingHooksGeneration) =>
+    recordSwapped: (minions, pendingHooksGeneration) =>
       write(() => {
         for (const { minion, digest } of minions) {
           const name = formatMinionName(minion);
@@ -288,9 +288,9 @@ function createPolicyMethods(
           );
         }
       }, 'unsynced'),
-    swapped: () => selectSwapped('').map(({ minion }) => minion),
-    owed: () => selectSwapped('WHERE owed IS NOT NULL'),
-    noteFinished: (minion) =>
+    listSwapped: () => selectSwapped('').map(({ minion }) => minion),
+    listPendingHooks: () => selectSwapped('WHERE owed IS NOT NULL'),
+    recordHooksFinished: (minion) =>
       write(() => db.run('UPDATE swapped SET owed = NULL WHERE minion = ?', formatMinionName(minion))),
     forget: (minion) =>
       write(() => {

@@ -109,7 +109,7 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
       const targetCount = sentCount + (db.get<{ n: number | null }>(sql, sentRowId)?.n ?? 0);
       return () => sentCount >= targetCount;
     },
-    forgetOldest: (bytes: number) => pruneOldest(db, write, bytes),
+    pruneOldest: (bytes: number) => pruneOldest(db, write, bytes),
     /** Stops tracking, so that the next `track` copies the whole history. */
     untrack: () => write(() => db.run('DROP TABLE IF EXISTS uncopied')),
     /** Applies rows from the copy to a replica. Nothing is synced, because a replica is rebuilt after a restart. */
@@ -131,7 +131,7 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
      * Extracts the accepted policies, keyed by minion, from rows that have not been applied yet. Deleted policies are
      * undefined.
      */
-    policiesIn(rows: readonly HistoryRow[]): Map<string, Uint8Array | undefined> {
+    extractPolicies(rows: readonly HistoryRow[]): Map<string, Uint8Array | undefined> {
       const policies = new Map<string, Uint8Array | undefined>();
       for (const { id, payload } of rows.filter(({ table }) => table === 'accepted')) {
         const [minion, packed] = TOMBSTONE_PAYLOAD.equals(payload)

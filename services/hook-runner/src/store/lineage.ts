@@ -21,13 +21,13 @@ export function createLineage(db: Database, write: FencedWrite, fence: number) {
      */
     read,
     /** Every runner increments the fence, but only those that use the lease record it here. */
-    noteOpened: () =>
+    recordOpened: () =>
       write(() =>
         db.run('UPDATE lineage SET has_led_alone = has_led_alone OR fence != ?1 - 1, fence = ?1', fence),
       ),
-    noteLeased: () => write(() => db.run('UPDATE lineage SET has_led_alone = 0')),
+    recordLeased: () => write(() => db.run('UPDATE lineage SET has_led_alone = 0')),
     /** Returns this folder's name, generating one first if necessary. */
-    name(): string {
+    ensureName(): string {
       write(() => db.run('UPDATE lineage SET folder = coalesce(folder, ?)', randomUUID()));
       return read().folder;
     },

@@ -63,19 +63,19 @@ export type RunStore = Disposable & {
    * Resolves once all changes so far have been copied, or immediately if there is no copy.
    * @throws ColonnadeError `unavailable`
    */
-  copied(): Promise<void>;
+  waitUntilCopied(): Promise<void>;
   /** Returns the ledger for a run's hooks. Nothing is stored until a hook runs. */
   ledger(run: RunIdentity): RunLedger;
   /** @throws ColonnadeError `conflict` if another runner is now the leader */
   end(run: RunIdentity, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
-  ended(id: string): RunRecord | undefined;
+  findFinished(id: string): RunRecord | undefined;
   /** Returns runs newest first, optionally only those whose `place` is less than `before`. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
   /** Returns the event's latest failure of the past day that no success has cleared, if there is one. */
-  unresolved(event: string): readonly RunRecord[];
+  findUnresolved(event: string): readonly RunRecord[];
   /** Returns the processes of hooks whose exit was never recorded. */
-  underWay(): readonly ProcessIdentity[];
-  forgetBefore(ms: number): void;
+  listRunningProcesses(): readonly ProcessIdentity[];
+  pruneBefore(ms: number): void;
 };
 
 type RunRow = {
@@ -180,16 +180,16 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     attach(newLink) {
       link = newLink;
     },
-    copied: shared.copied,
+    waitUntilCopied: shared.waitUntilCopied,
     ledger(run) {
       const before = new Map(readResults(run.id).map(({ hook, result }) => [hook, result]));
       return {
-        known(hook) {
+        find(hook) {
           const result = before.get(hook);
           if (result === undefined) return undefined;
           return result === null ? 'begun' : parseResult(result);
         },
-        begun(hook) {
+        recordBegin(hook) {
           write(() => put(run, hook, undefined));
           // Only events can be redelivered, possibly to another host. Other runs never reuse an ID.
           if (link === undefined || !run.id.startsWith('event:')) return undefined;
@@ -198,12 +198,12 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
             throw error;
           });
         },
-        started(hook, pid) {
+        recordPid(hook, pid) {
           const sql = 'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?';
           // No need to sync, because the process would not survive a power loss either.
           write(() => db.run(sql, pid, readProcessStartTime(pid) ?? null, run.id, hook), 'unsynced');
         },
-        ended: (result) => write(() => put(run, result.hook, result)),
+        recordResult: (result) => write(() => put(run, result.hook, result)),
       };
     },
     end: (run, { status, notRun, fault }) =>
@@ -215,7 +215,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           ...[nowMs(), status, fault ?? null, JSON.stringify(notRun), run.id],
         );
       }),
-    ended(id) {
+    findFinished(id) {
       const row = db.get<RunRow>(
         'SELECT rowid AS place, * FROM runs WHERE id = ? AND ended_ms IS NOT NULL',
         id,
@@ -230,19 +230,19 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           ...[before, event ?? null, limit],
         )
         .map(toRunRecord),
-    unresolved(event) {
+    findUnresolved(event) {
       if (healthyEvents.has(event)) return [];
       const row = db.get<RunRow>(DECISIVE_RUN_SQL, event, nowMs() - HEALTH_CHECKS.hook.limits.pastMs);
       if (row?.status === 'error') return [toRunRecord(row)];
       healthyEvents.add(event);
       return [];
     },
-    underWay: () =>
+    listRunningProcesses: () =>
       db.all<ProcessIdentity>(
         `SELECT pid, pid_birth AS birth FROM results
          WHERE result IS NULL AND pid IS NOT NULL AND pid_birth IS NOT NULL`,
       ),
-    forgetBefore: (ms) => write(() => db.run('DELETE FROM runs WHERE begun_ms < ?', ms)),
+    pruneBefore: (ms) => write(() => db.run('DELETE FROM runs WHERE begun_ms < ?', ms)),
     [Symbol.dispose]: () => db[Symbol.dispose](),
   };
 }

@@ -48,7 +48,7 @@ test('opens a database from the first release without losing data', async () => 
   assert.deepEqual([run?.id, run?.status, run?.notRun], ['r', 'error', []]);
   assert.equal(run?.results[0]?.reason, 'exit code 1');
   assert.deepEqual(store.generations.find(TIMESTAMP)?.updated, ['east/a']);
-  assert.deepEqual([...store.generations.digests()], [['east/a', 'digest']]);
+  assert.deepEqual([...store.generations.readAllDigests()], [['east/a', 'digest']]);
 });
 
 test('newer columns are copied and shown, but hidden from the previous release', async () => {
@@ -59,7 +59,7 @@ test('newer columns are copied and shown, but hidden from the previous release',
   store.end(run, { status: 'error', notRun: [], fault: undefined });
   const trace = { traceparent: 'parent', tracestate: 'state' };
   store.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}'), trace }, 0);
-  store.retries.noteAsked('r');
+  store.retries.requestRetry('r');
   const copy: HistoryRow[] = [];
   await store.rows.sendChanged(10, async (rows) => copy.push(...rows));
   const widths = copy.map(({ table, payload }) => [table, [...deserialize(payload)].length]);
@@ -68,10 +68,10 @@ test('newer columns are copied and shown, but hidden from the previous release',
   await next.rows.track(async function* () {
     yield copy;
   });
-  assert.partialDeepStrictEqual(next.retries.due(1), [{ isAsked: 1, trace }]);
+  assert.partialDeepStrictEqual(next.retries.listDue(1), [{ isAsked: 1, trace }]);
   next.retries.giveUp('r');
   next.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
-  assert.deepEqual(next.retries.due(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
+  assert.deepEqual(next.retries.listDue(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
   const [runView] = viewRuns({ limit: 1, event_ids: true }, next).runs;
   assert.deepEqual([runView?.subject, runView?.event_id], ['shop/1', 'e-1']);
   assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);

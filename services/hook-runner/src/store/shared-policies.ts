@@ -61,9 +61,9 @@ export function createSharedPolicies(
     db.run(`INSERT INTO reported (minion, digest) SELECT minion, digest FROM policies WHERE ${condition}
       ON CONFLICT (minion) DO UPDATE SET digest = excluded.digest`);
   return {
-    isOn: isEnabled,
+    isEnabled,
     /** Resolves once all changes so far are stored in the stream. */
-    copied: async (): Promise<void> => await link()?.flush(),
+    waitUntilCopied: async (): Promise<void> => await link()?.flush(),
     /** @returns the minions whose policies must not be activated, because they do not fit into the stream */
     accept(policies: readonly AcceptedPolicy[], durability?: Durability): MinionName[] {
       const refused: MinionName[] = [];
@@ -90,11 +90,11 @@ export function createSharedPolicies(
       });
     },
     /** Returns the digest that the previous leader reported, or undefined once this leader has processed the minion. */
-    inherited: (minion: MinionName): string | undefined =>
+    findInheritedDigest: (minion: MinionName): string | undefined =>
       db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', formatMinionName(minion))
         ?.digest,
     /** Records that these policies, which the previous leader already reported, are now active. */
-    noteRebuilt: (policies: readonly { minion: MinionName; digest: string }[]): void =>
+    recordRebuilt: (policies: readonly { minion: MinionName; digest: string }[]): void =>
       write(() => {
         for (const { minion, digest } of policies) {
           db.run(

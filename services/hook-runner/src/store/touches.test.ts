@@ -28,7 +28,7 @@ test('stores each kind of repeated touch only once while no generation finishes'
     world.store.touch([minion('a')], { gone: true });
   }
   assert.equal(world.count(), 5);
-  const pending = world.store.pending();
+  const pending = world.store.readPending();
   assert.deepEqual(
     { rewrite: pending?.rewrite, gone: pending?.gone, touched: pending?.touched.length },
     { rewrite: true, gone: [{ master: 'east', id: 'a' }], touched: 3 },
@@ -38,21 +38,21 @@ test('stores each kind of repeated touch only once while no generation finishes'
 test('a minion touched again during a generation stays pending after it', async () => {
   await using world = await startStore();
   world.store.touch([minion('a'), minion('b')]);
-  const pending = world.store.pending();
+  const pending = world.store.readPending();
   world.store.touch([minion('a')]);
   const record = { id: '2026-01-31T12:00:00.000Z', endedAt: '2026-01-31T12:00:01.000Z', reason: undefined };
   world.store.end({ ...record, status: 'finished', updated: [], failed: [] }, pending, [], []);
-  assert.deepEqual(world.store.pending()?.touched, [minion('a')]);
+  assert.deepEqual(world.store.readPending()?.touched, [minion('a')]);
 });
 
 test("a minion's retry is stored alongside its change, and removed once the minion is processed", async () => {
   await using world = await startStore();
   const record = { id: '2026-01-31T12:00:00.000Z', endedAt: '2026-01-31T12:00:01.000Z', reason: undefined };
-  const retry = { minion: { master: 'east', id: 'a' }, inMs: 60_000, tries: 1, gone: false };
+  const retry = { minion: { master: 'east', id: 'a' }, delayMs: 60_000, tries: 1, gone: false };
   world.store.end({ ...record, status: 'failed', updated: [], failed: [] }, undefined, [], [retry]);
   world.store.touch([minion('a')]);
   assert.equal(world.count(), 2);
-  const pending = world.store.pending();
+  const pending = world.store.readPending();
   world.store.end({ ...record, status: 'finished', updated: [], failed: [] }, pending, [retry.minion], []);
   assert.equal(world.count(), 0);
 });

@@ -30,10 +30,10 @@ export type PendingChanges = {
 };
 
 /**
- * `inMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone` allows
+ * `delayMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone` allows
  * its folder to be removed.
  */
-type TouchOptions = { rewrite?: boolean; gone?: boolean; tries?: number; inMs?: number };
+type TouchOptions = { rewrite?: boolean; gone?: boolean; tries?: number; delayMs?: number };
 type Row = { id: number; touched: string; rewrite: number; tries: number; gone: number; due: number };
 
 /**
@@ -52,12 +52,12 @@ export function createTouchStore(db: Database, nowMs: () => number) {
   return {
     add(
       { cause, ...touched }: Touch,
-      { rewrite = false, gone = false, tries = 0, inMs }: TouchOptions = {},
+      { rewrite = false, gone = false, tries = 0, delayMs }: TouchOptions = {},
     ): void {
-      const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
+      const dueMs = delayMs === undefined ? 0 : Math.ceil(nowMs() + delayMs);
       // A repeated touch replaces its earlier row, so the table doesn't grow while generations keep failing. The new
       // row sorts after those that a running generation has taken.
-      if (inMs === undefined) {
+      if (delayMs === undefined) {
         db.run(
           'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',
           ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0],
@@ -68,12 +68,12 @@ export function createTouchStore(db: Database, nowMs: () => number) {
         ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0, tries, dueMs, cause ?? null],
       );
     },
-    pending(): PendingChanges | undefined {
+    readPending(): PendingChanges | undefined {
       const atMs = nowMs();
       const allRows = db.all<Row>(`SELECT *, ${IS_DUE_SQL} AS due FROM touches ORDER BY id`, atMs);
       return toPendingChanges(allRows, atMs);
     },
-    causesOf: ({ atMs, upTo }: PendingChanges) =>
+    listCauses: ({ atMs, upTo }: PendingChanges) =>
       db.all<{ why: string }>(CAUSES_SQL, atMs, upTo).map(({ why }) => why),
     dueInMs(): number | undefined {
       const sql = `SELECT min(due_ms) AS due FROM touches WHERE NOT ${IS_DUE_SQL}`;

@@ -54,7 +54,7 @@ test('pages runs with large output so that each page fits in one message and no 
     const ledger = store.ledger(run);
     for (let hookIndex = 0; hookIndex < 20; hookIndex += 1) {
       const hook = `${hookIndex}-${'n'.repeat(240)}`;
-      ledger.ended({
+      ledger.recordResult({
         ...emptyFields,
         hook,
         status: 'warning',
@@ -88,7 +88,8 @@ test('shows a hook as slow if it exceeded its warning timeout', async () => {
   const run = { id: 'r', event: 'pillar-changed', subject: '/pillars/1' };
   const ended = { status: 'ok', reason: 'exit code 0', code: 0, signal: undefined, durationMs: 9 } as const;
   const output = { stdout: '', stderr: '', droppedBytes: 0 };
-  for (const slow of [true, false]) store.ledger(run).ended({ hook: `${slow}`, ...ended, ...output, slow });
+  for (const slow of [true, false])
+    store.ledger(run).recordResult({ hook: `${slow}`, ...ended, ...output, slow });
   store.end(run, { status: 'ok', notRun: [], fault: undefined });
   const [runView] = viewRuns({ limit: 1 }, store).runs;
   assert.deepEqual(

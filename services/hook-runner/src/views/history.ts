@@ -19,12 +19,12 @@ const MAX_REASON_CHARS = 600;
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
   { event, limit, after, event_ids: withIds, unresolved }: z.output<typeof hooksHistory.request>,
-  store: Pick<RunStore, 'history' | 'unresolved'>,
+  store: Pick<RunStore, 'history' | 'findUnresolved'>,
 ): z.output<typeof hooksHistory.response> {
   const hookEvent = event === undefined ? undefined : parseHookEventName(event);
   const rows =
     unresolved && hookEvent
-      ? store.unresolved(hookEvent)
+      ? store.findUnresolved(hookEvent)
       : store.history(limit + 1, hookEvent, parseCursor(after));
   // Always include at least one run, or a paging caller could never get past an oversized one.
   const runs = takeWithinLimit(
@@ -80,7 +80,7 @@ export function viewGenerations(
 export function viewGenerationDetail(
   { id, explained, check_queue }: z.output<typeof hooksGeneration.request>,
   store: Pick<GenerationStore, 'find' | 'isFullyQueued'>,
-  findRun: RunStore['ended'] = () => undefined,
+  findRun: RunStore['findFinished'] = () => undefined,
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
   if (record === undefined) throw new ColonnadeError('not_found', 'no generation has this ID');

@@ -41,12 +41,12 @@ async function viewFolder(
   try {
     const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes);
     const providedVariables = [...Object.keys(parameters), ...allowedEnv];
-    const views = hooks.map(async ({ name, file, stated, fault, unsafe }) => ({
+    const views = hooks.map(async ({ name, file, declared, fault, unsafe }) => ({
       name,
-      warn_ms: Math.ceil(stated.warnMs ?? timeouts.warnMs),
-      kill_ms: Math.ceil(stated.killMs ?? timeouts.killMs),
+      warn_ms: Math.ceil(declared.warnMs ?? timeouts.warnMs),
+      kill_ms: Math.ceil(declared.killMs ?? timeouts.killMs),
       faults: [
-        ...stated.faults,
+        ...declared.faults,
         ...(unsafe === undefined ? [] : [unsafe]),
         ...(await checkUnsetVariables(file, providedVariables)),
       ],

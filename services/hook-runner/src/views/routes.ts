@@ -31,7 +31,7 @@ export function viewRoutes(
     createRoute(hooksHistory, async (request) => viewRuns(request, store)),
     createRoute(hooksGenerations, async (request) => viewGenerations(request, store.generations)),
     createRoute(hooksGeneration, async (request) =>
-      viewGenerationDetail(request, store.generations, store.ended),
+      viewGenerationDetail(request, store.generations, store.findFinished),
     ),
     createRoute(hooksPolicyDiff, ({ master, minion_id }) => diffPolicies(config.stateDir, master, minion_id)),
   ];

@@ -37,7 +37,7 @@ export function hasEnoughApprovals({ approvals, approvedBy }: ApprovalRequiremen
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
-  deps: RotationDeps & { events: Pick<Telemetry, 'jobFailed'>; config: { compatibility: Compatibility } },
+  deps: RotationDeps & { telemetry: Pick<Telemetry, 'jobFailed'>; config: { compatibility: Compatibility } },
   proposal: Proposal,
   plan: PlannedProposal,
   caller: Caller,
@@ -119,7 +119,7 @@ async function requireRotations(
 ) {
   const rotations = mutations.filter((mutation) => mutation.kind === 'authority.rotate');
   for (const { id, step } of rotations) {
-    requirePermission(principal.access.whole, 'key:write');
+    requirePermission(principal.access.estateWide, 'key:write');
     if ((await requireRotatable(deps, id, call)) !== step)
       throw new ColonnadeError(
         'conflict',

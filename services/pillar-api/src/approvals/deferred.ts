@@ -29,7 +29,7 @@ async function runStep(
 ): Promise<Mutation> {
   if (deferred.step === 'move') {
     const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
-    requirePermission(caller.principal.access.whole, 'secret:reveal', hint);
+    requirePermission(caller.principal.access.estateWide, 'secret:reveal', hint);
     return withFinalValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
   }
   const pillar = await requireRevealablePillar(deps.store, caller.principal, mutation, deferred);

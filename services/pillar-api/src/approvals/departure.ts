@@ -33,7 +33,7 @@ export async function withDeparture(
     : simulateDeletion(store, departed));
   const hostEffects = await findEffects(store, references, mutations, {
     compatibility,
-    among: [minionEnv(departed.id, departed.master)],
+    minionScopes: [minionEnv(departed.id, departed.master)],
   });
   // A minion that already has the new name may be another host, so its rows stay.
   const shownEffects = replaced === undefined ? hostEffects : joinEffects(effects, hostEffects);

@@ -81,8 +81,8 @@ export async function previewFacts(
       const future = ledger === changed ? buildFutureMembers(estateChange) : [];
       return {
         ...secretIds,
-        supposed: [...deleted.map((minion) => toDeletedMember(minion, estateChange)), ...future],
-        wants: (member) => wants(listCovering(member)),
+        hypotheticalMembers: [...deleted.map((minion) => toDeletedMember(minion, estateChange)), ...future],
+        shouldWatch: (member) => wants(listCovering(member)),
         add: ledger.add,
       };
     };
@@ -110,7 +110,7 @@ export async function previewFacts(
       : undefined;
 
   // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
-  const previousStates = await store.listFormerMinions(since);
+  const previousStates = await store.listPreviousMinionStates(since);
   const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(formatMinionKey));
   // A minion that the change itself adds counts too, even if it has registered in the meantime.
   const writtenKeys = new Set(change.mutations.map(getMutatedMinionKey));
@@ -231,7 +231,7 @@ function buildFutureMembers(change: EstateDiff): ComparedMinion[] {
 
 /** Returns the last state of each minion that existed at a tick and has been deleted since. */
 async function readDeletedMinions(store: Estate['store'], since: number): Promise<MinionRecord[]> {
-  const states = Map.groupBy(await store.listFormerMinions(since), formatMinionKey);
+  const states = Map.groupBy(await store.listPreviousMinionStates(since), formatMinionKey);
   const currentMinions = await readMinions(store, states.keys());
   return [...states].flatMap(([key, [first, ...later]]) =>
     first === undefined || first.tick > since || currentMinions.get(key) ? [] : (later.at(-1) ?? first),

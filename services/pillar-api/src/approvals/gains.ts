@@ -54,9 +54,9 @@ export async function findGains(
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
   const watcher = watch(change);
-  const members = watcher.supposed.filter(watcher.wants);
+  const members = watcher.hypotheticalMembers.filter(watcher.shouldWatch);
   for await (const page of streamAffectedMinions(view, change, []))
-    members.push(...page.filter(watcher.wants));
+    members.push(...page.filter(watcher.shouldWatch));
 
   const tasks = members.length === 0 ? [] : await readLiveTasks(store);
   const finders = protections.map((protection) => createGainFinder(protection, change, tasks));

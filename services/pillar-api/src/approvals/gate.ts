@@ -51,7 +51,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
     author: Person,
   ): Promise<R> {
     const protections = await findHoldingProtections(store, attempt, author);
-    const isAdmin = principal.access.whole.has('review:write');
+    const isAdmin = principal.access.estateWide.has('review:write');
     if (!isAdmin && protections.length === 0) throw new NoEmergency();
     annotateAudit({ [AUDIT_EMERGENCY]: 'true' });
     if (

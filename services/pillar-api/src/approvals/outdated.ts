@@ -53,7 +53,7 @@ const MAX_NOTES = 10;
 /** Returns a proposal's view, which says whether it is outdated. */
 export async function viewCurrentProposal(store: Store, proposal: Proposal): Promise<ProposalView> {
   const view = viewProposal(proposal);
-  const text = proposal.state === 'open' ? await store.getProposed(proposal.id) : undefined;
+  const text = proposal.state === 'open' ? await store.getProposalContent(proposal.id) : undefined;
   const content = text === undefined ? undefined : await withRegistrations(store, parseProposedWrite(text));
   const { outdated } = content === undefined ? {} : await compareWithCurrent(store, proposal, content);
   return outdated === undefined ? view : { ...view, waiting: false, outdated };

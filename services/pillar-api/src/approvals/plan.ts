@@ -58,7 +58,7 @@ export async function planProposal(
 ): Promise<PlannedProposal> {
   const { store } = deps.estate;
   const { clock } = await readChanges(store, undefined);
-  const text = await store.getProposed(proposal.id);
+  const text = await store.getProposalContent(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw createNotOpenError(proposal);
   const stored = await withRegistrations(
     store,
@@ -67,7 +67,7 @@ export async function planProposal(
   const freshness = await compareWithCurrent(store, proposal, stored);
   const buildOutdatedPlan = async (reason: string): Promise<PlannedProposal> => {
     // The write that made this proposal outdated may have been its own apply.
-    if ((await store.getProposed(proposal.id)) === undefined) throw createNotOpenError(proposal);
+    if ((await store.getProposalContent(proposal.id)) === undefined) throw createNotOpenError(proposal);
     const message = `the estate has changed since the proposal was made (${reason}); close it and propose again`;
     const problem = new ColonnadeError('precondition_failed', message, { reason: 'outdated' });
     const change = toChange(proposal, stored);

@@ -70,7 +70,7 @@ export async function readProposedPillar(
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
     throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordOptions('proposal'));
-  const text = await store.getProposed(id);
+  const text = await store.getProposalContent(id);
   if (text === undefined)
     throw new ColonnadeError('conflict', 'the proposal is not open, so it no longer holds any values');
   const stored = parseProposedWrite<ProposalContent>(text);

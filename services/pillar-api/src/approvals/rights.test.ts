@@ -46,7 +46,7 @@ const buildProposal = (author: Person, overrides: Partial<Proposal> = {}) =>
 function buildReviewer(person: Person, signInSettings?: SignInSettings) {
   const [{ sub, tick }] = person.tokens;
   const identity = tick === 0 ? person.identity : undefined;
-  const principal = { sub, identity, access: { whole: getRolePermissions(['viewer']) } } as Principal;
+  const principal = { sub, identity, access: { estateWide: getRolePermissions(['viewer']) } } as Principal;
   return { principal, person, signInSettings };
 }
 
@@ -120,7 +120,7 @@ test('after seven days, a current approver can acknowledge an emergency, or anot
   const successor = buildReviewer({ tokens: [{ id: 'new', sub: 'successor', tick: 20 }, ...author.tokens] });
   const buildAdmin = (person: Person) => ({
     ...buildReviewer(person),
-    principal: { access: { whole: getRolePermissions(['admin']) } } as Principal,
+    principal: { access: { estateWide: getRolePermissions(['admin']) } } as Principal,
   });
   const allowedAfter = (ageMs: number) => {
     const emergency = buildProposal(author, { createdAtMs: Date.now() - ageMs });
@@ -200,7 +200,7 @@ test('an approver must be able to read the whole estate, and only an admin can a
   const lead = buildReviewer(buildOldTokenHolder('lead'));
   const scoped = {
     ...lead,
-    principal: { ...lead.principal, access: { whole: getRolePermissions([]) } } as Principal,
+    principal: { ...lead.principal, access: { estateWide: getRolePermissions([]) } } as Principal,
   };
   const unheld = buildProposal(buildOldTokenHolder('author'), { protections: [] });
   assert.deepEqual(

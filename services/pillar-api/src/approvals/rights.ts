@@ -19,7 +19,7 @@ export type Reviewer = { principal: Principal; person: Person; signInSettings: S
 type OptionalRefusal = ColonnadeError | undefined;
 
 export function canReadEstate({ access }: Principal): boolean {
-  return access.whole.has('estate:read');
+  return access.estateWide.has('estate:read');
 }
 
 export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
@@ -133,7 +133,7 @@ export function findAcknowledgeable(
 }
 
 function isAdmin({ principal }: Reviewer): boolean {
-  return principal.access.whole.has('review:write');
+  return principal.access.estateWide.has('review:write');
 }
 
 function createForbiddenError(reason: string): ColonnadeError {

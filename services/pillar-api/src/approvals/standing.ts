@@ -57,7 +57,7 @@ export async function findApplierRefusal(
 ): Promise<OptionalRefusal> {
   const protections = planned.needs.map(({ protection }) => protection);
   const finishesMove =
-    reviewer.principal.access.whole.has('secret:reveal') &&
+    reviewer.principal.access.estateWide.has('secret:reveal') &&
     planned.content.mutations.some((mutation) => getDeferredStep(mutation)?.step === 'move');
   if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
     return undefined;

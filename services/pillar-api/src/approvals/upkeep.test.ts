@@ -121,7 +121,7 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
   });
   const telemetry = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
   await closeReplacedProposals(
-    { estate: { store, write }, events: telemetry },
+    { estate: { store, write }, telemetry },
     { repository: 'main', commit: 'abc', by: 'lead', atMs: 1 },
   );
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });

@@ -40,11 +40,11 @@ export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): P
  * took. It never throws, because the apply has succeeded, and a proposal that stays open is shown as outdated.
  */
 export async function closeReplacedProposals(
-  { estate, events }: { estate: Pick<Estate, 'store' | 'write'>; events: Pick<Telemetry, 'jobFailed'> },
+  { estate, telemetry }: { estate: Pick<Estate, 'store' | 'write'>; telemetry: Pick<Telemetry, 'jobFailed'> },
   applied: { repository: string; commit: string; by: string; atMs: number },
 ): Promise<void> {
   const { repository, commit, by, atMs } = applied;
-  const log = (error: unknown) => events.jobFailed('closeReplacedProposals', error);
+  const log = (error: unknown) => telemetry.jobFailed('closeReplacedProposals', error);
   const closeIfReplaced = async (proposal: Proposal) => {
     if (proposal.repository === repository && proposal.createdAtMs <= atMs)
       return await closeProposal(estate, proposal, by, `replaced by the apply of ${commit}`);

@@ -55,7 +55,7 @@ export async function readWrittenChanges(
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
   const canRead = await createPermissionFilter(principal, 'estate:read');
-  const canReadAll = principal.access.whole.has('estate:read');
+  const canReadAll = principal.access.estateWide.has('estate:read');
   const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   const past = createPastTargets(store, principal);
   for (const pid of trace.pids) {

@@ -37,7 +37,7 @@ export type Authenticator = {
   /** Undefined if only API tokens are accepted. */
   oidc: OidcVerifier | undefined;
   workloads: WorkloadAuthenticator;
-  noteUse: ReturnType<typeof createTokenUseRecorder>;
+  recordUse: ReturnType<typeof createTokenUseRecorder>;
   /**
    * The `retire_bootstrap_token` setting. It is checked whenever a token is used, because a pillar-api with older
    * settings may still register a bootstrap token.
@@ -45,7 +45,7 @@ export type Authenticator = {
   isBootstrapRetired: boolean;
 };
 
-/** The caller of a request. Its token is kept in the closure of `granted` for the duration of the request. */
+/** The caller of a request. Its token is kept in the closure of `withGrant` for the duration of the request. */
 export type Principal = {
   sub: string;
   /**
@@ -75,7 +75,7 @@ export type Principal = {
   /** The permissions of all the caller's roles, including scoped ones. `requirePermissionOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
   access: Access;
-  granted: WithGrant;
+  withGrant: WithGrant;
   /** Set if the caller is a workload that presents its identity or is requesting its first one. */
   workload: WorkloadCredential | undefined;
   /**
@@ -131,7 +131,7 @@ export async function authenticateCookie(
 }
 
 async function authenticateApiToken(
-  { store, noteUse, isBootstrapRetired }: Authenticator,
+  { store, recordUse, isBootstrapRetired }: Authenticator,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
@@ -142,14 +142,14 @@ async function authenticateApiToken(
   if (!matchesHash(record, token) || record === undefined) throw createRefusal();
   if (!isTokenLive(record, nowMs)) {
     // `health` reports a use after the expiry. Sign-ins are meant to run out.
-    if (!isSignIn(record) && !isForceExpired(record)) noteUse(record, nowMs);
+    if (!isSignIn(record) && !isForceExpired(record)) recordUse(record, nowMs);
     throw createRefusal();
   }
   // A sign-in obtained with an API token acts as that token, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
   if (holder === undefined || !isTokenLive(holder, nowMs)) throw createRefusal();
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw createRefusal();
-  noteUse(holder, nowMs);
+  recordUse(holder, nowMs);
   const { sub, identity, madeBy } = holder;
   const rights = computeRights(holder, store);
   return {
@@ -163,7 +163,7 @@ async function authenticateApiToken(
     ...rights,
     // Even a CI job without a role can look up its identity and sign out.
     permissions: identity === undefined ? rights.permissions : new Set([...rights.permissions, 'self:read']),
-    granted: createGrantSigner({ token, tokenId: record.id, sub }),
+    withGrant: createGrantSigner({ token, tokenId: record.id, sub }),
   };
 }
 
@@ -184,7 +184,7 @@ async function authenticateBearerToken(
     rateKey: `user:${identity.sub}`,
     workload: undefined,
     ...computeRights(identity, store),
-    granted: async () => {
+    withGrant: async () => {
       const hint = 'ask an admin to create one with POST /tokens';
       throw new ColonnadeError(
         'forbidden',
@@ -212,8 +212,8 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
     rateKey: `workload:${sub}`,
     roles: [],
     wholeRoles: [],
-    access: { whole: permissions, scoped: [], checks: { count: 0 }, tree: store },
-    granted: async () => {
+    access: { estateWide: permissions, scoped: [], checks: { count: 0 }, tree: store },
+    withGrant: async () => {
       throw new ColonnadeError('forbidden', 'this needs an API token, not a workload identity', {
         reason: 'needs_api_token',
       });
@@ -232,7 +232,7 @@ export function computeRights(
     wholeRoles: roles,
     roles: [...new Set([...roles, ...scoped.map(({ role }) => role)])],
     permissions: inventoriesOf === undefined ? rolePermissions : new Set(['inventory:send']),
-    access: { whole: getRolePermissions(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
+    access: { estateWide: getRolePermissions(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
   };
 }
 

@@ -65,7 +65,7 @@ export function createRelyingParty(
   };
   return {
     /** The challenge doubles as the nonce, which binds the ID token to the client that holds the verifier. */
-    async authorizationUrl(redirect_uri: string, state: string, challenge: string): Promise<string> {
+    async buildAuthorizationUrl(redirect_uri: string, state: string, challenge: string): Promise<string> {
       checkRedirect(redirect_uri, 'redirect_uri');
       const parameters = { redirect_uri, state, scope, nonce: challenge, ...buildPkceParams(challenge) };
       // Building the URL needs no request, so without the recheck the browser would be sent to an issuer that is down.

@@ -48,7 +48,7 @@ export function requirePermission(
  */
 export type Access = {
   /** The permissions that apply to the whole estate. */
-  whole: ReadonlySet<Permission>;
+  estateWide: ReadonlySet<Permission>;
   scoped: readonly ScopedRole[];
   /** Set if the caller can only send the inventories of this master's minions. */
   inventoriesOf?: string | undefined;
@@ -76,7 +76,7 @@ export async function requirePermissionOn(
     : "the caller's roles are for other targets, collections or names",
 ): Promise<void> {
   access.checks.count += 1;
-  if (access.whole.has(permission)) return;
+  if (access.estateWide.has(permission)) return;
   const roles = listScopedRolesWith(access, permission);
   if (roles.length > 0) {
     const branch =
@@ -129,7 +129,7 @@ export function hasPermissionEverywhere(
   permission: Permission,
   name?: string,
 ): boolean {
-  if (access.whole.has(permission)) return true;
+  if (access.estateWide.has(permission)) return true;
   return listScopedRolesWith(access, permission).some(
     ({ tgt_types, collections, name_prefixes }) =>
       tgt_types === undefined &&
@@ -147,7 +147,7 @@ export async function createPermissionFilter(
   permission: Permission,
 ): Promise<(target: LocatedTarget) => boolean> {
   access.checks.count += 1;
-  if (access.whole.has(permission)) return () => true;
+  if (access.estateWide.has(permission)) return () => true;
   const roles = listScopedRolesWith(access, permission);
   if (roles.length === 0) return () => false;
   const getBranch = roles.some(({ collections }) => collections !== undefined)

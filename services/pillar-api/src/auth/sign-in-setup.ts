@@ -13,7 +13,7 @@ export type SignInSetup = {
   signInSettings: SignInSettings | undefined;
   checkSignIn: SignInCheck;
   /** Filled in by the checks behind `health`. */
-  issuerFaults: IssuerProblems;
+  issuerFailures: IssuerProblems;
   /** Undefined unless sign-in is configured for people. */
   relyingParty: RelyingParty | undefined;
 };
@@ -35,7 +35,7 @@ export function readSignInSetup(
   const issuerFailures: IssuerProblems = new Map();
   const isFailing = () => issuerFailures.get(settings?.people?.issuer ?? '') !== undefined;
   return {
-    issuerFaults: issuerFailures,
+    issuerFailures,
     signInSettings: settings,
     checkSignIn: createSignInCheck(settings),
     relyingParty:

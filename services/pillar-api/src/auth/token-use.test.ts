@@ -6,7 +6,7 @@ test('records the use of a token at most once a minute, even across processes, a
   const recordedUses: [string, number][] = [];
   let isStoreDown = false;
   const recordUse = createTokenUseRecorder({
-    noteTokenUse: async (id, atMs) => {
+    recordTokenUse: async (id, atMs) => {
       recordedUses.push([id, atMs]);
       if (isStoreDown) throw new Error('away');
     },

@@ -7,7 +7,7 @@ const RECORD_INTERVAL_MS = 60_000;
 const MAX_TRACKED_TOKENS = 10_000;
 
 /** Records the last use of each API token in the background, at most once a minute. Failed writes are dropped. */
-export function createTokenUseRecorder(store: Pick<EstateStore, 'noteTokenUse'>) {
+export function createTokenUseRecorder(store: Pick<EstateStore, 'recordTokenUse'>) {
   const triedAtMs = new Map<string, number>();
   return (
     token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'> & { expiresAtMs?: number | undefined },
@@ -21,6 +21,6 @@ export function createTokenUseRecorder(store: Pick<EstateStore, 'noteTokenUse'>)
     if (triedAtMs.size >= MAX_TRACKED_TOKENS) triedAtMs.clear();
     triedAtMs.set(token.id, nowMs);
     // Ignore the error: the readiness check and the request itself already report an unreachable store.
-    store.noteTokenUse(token.id, nowMs).catch(() => {});
+    store.recordTokenUse(token.id, nowMs).catch(() => {});
   };
 }

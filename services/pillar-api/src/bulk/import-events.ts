@@ -21,7 +21,7 @@ const SCOPES_PER_EVENT = 150;
  */
 export function createImportEvents(importId: string): {
   add(record: RecordChange, event: OutboxDraft | undefined): void;
-  drafts(): OutboxDraft[];
+  buildDrafts(): OutboxDraft[];
 } {
   const scopes = new Set<string>();
   const recordEvents: OutboxDraft[] = [];
@@ -33,7 +33,7 @@ export function createImportEvents(importId: string): {
       pillars[getChangeVerb(record)] += 1n;
       for (const side of [record.before, record.after]) if (side !== undefined) scopes.add(side.pillarenv);
     },
-    drafts() {
+    buildDrafts() {
       const allScopes = [...scopes];
       const { deleted, ...written } = pillars;
       const partCount = Math.ceil(allScopes.length / SCOPES_PER_EVENT);

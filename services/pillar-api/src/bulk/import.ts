@@ -48,7 +48,7 @@ export type EstateImportOptions = {
 type Deps = {
   estate: Estate;
   kms: Kms;
-  schemas: Pick<SchemaEngine, 'check' | 'faultsOf' | 'newFaultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'findViolations' | 'findNewViolations'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => CallContext;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
@@ -72,7 +72,7 @@ export async function importEstate(
   const staging = createImportStaging({ estate, kms, newCall }, principal);
   // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
   // are enabled.
-  const skipsSchemas = actor.way === 'emergency' && principal.access.whole.has('review:write');
+  const skipsSchemas = actor.way === 'emergency' && principal.access.estateWide.has('review:write');
   const keepsPillars = showsEffects || (!skipsSchemas && (await store.hasReviews()));
   const isKept = ({ kind, before, after }: RecordChange) =>
     keepsPillars ||
@@ -116,7 +116,7 @@ export async function importEstate(
         ...buildDryRunReport(),
         ...(showsEffects && {
           effects: outcome.effects,
-          outcome: viewOutcome(outcome.effects, { coverageOf: outcome.coverageOf }),
+          outcome: viewOutcome(outcome.effects, { getCoverage: outcome.getCoverage }),
         }),
       };
     assertConfirmed(options.confirm, reporter);
@@ -189,7 +189,7 @@ async function* planRecords(
           (await checkRecord(checkContext, record)).map(({ detail }) => ({
             line,
             detail,
-            isOfSecret: false,
+            isAboutSecret: false,
           })),
         );
       const planning = {
@@ -227,8 +227,8 @@ async function* planRecords(
           { ...change.record, facts: undefined },
           change.byRule,
         );
-      if (change !== undefined) lookup.note(change);
-      warn((planned.warnings ?? []).map((detail) => ({ line, detail, isOfSecret: false })));
+      if (change !== undefined) lookup.recordChange(change);
+      warn((planned.warnings ?? []).map((detail) => ({ line, detail, isAboutSecret: false })));
       if ('record' in entry) warn(findRecordWarnings(line, record, entry));
       yield { line, planned };
     } catch (error) {

@@ -58,7 +58,7 @@ export function createMergeWarningCollector(showsEffects: boolean) {
       return [...distinct.values()].map(({ pillarenv, name, detail }) => ({
         line: lines.get(`${pillarenv} ${name}`) ?? 1,
         detail,
-        isOfSecret: false,
+        isAboutSecret: false,
       }));
     },
   };

@@ -18,7 +18,7 @@ export function createProposalCollector(importId: string) {
   let bytes = 0;
   let more = 0;
   return {
-    addQuiet(changes: readonly ImportChange[]): void {
+    addUnaudited(changes: readonly ImportChange[]): void {
       mutations.push(...changes.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
     },
     add({ change, event }: PlannedRecord, record: RecordChange, audited: ChangedObject, size: number): void {
@@ -36,7 +36,7 @@ export function createProposalCollector(importId: string) {
       // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
       content: {
         mutations,
-        events: events.drafts(),
+        events: events.buildDrafts(),
         staged,
         door,
         isForced: !isCheckEnforced(door, 'references'),

@@ -157,7 +157,7 @@ export async function planService(
   const planned = { kind: 'service', key: id, stored: existing, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   // Check early, because planning a subscription uses other services.
-  requirePermission(principal.access.whole, 'service:write');
+  requirePermission(principal.access.estateWide, 'service:write');
   await checkEventTypes(schemas, principal.rateKey, types);
   const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
   const subscriptionField = subscription && {

@@ -25,7 +25,7 @@ export async function planSchema(
       'collection_id',
       'no such collection; it must be in the estate, or come before this record',
     );
-  await schemas.newFaultsOf(principal.rateKey, {
+  await schemas.findNewViolations(principal.rateKey, {
     schema: record.document,
     former: record.document,
     cases: [],

@@ -59,7 +59,7 @@ export type PlanningContext = {
   lookup: ImportLookup;
   /** `Estate.checkRecord` for this caller. */
   check(record: RecordChange): Promise<void>;
-  schemas: Pick<SchemaEngine, 'check' | 'faultsOf' | 'newFaultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'findViolations' | 'findNewViolations'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
@@ -99,7 +99,7 @@ type Store = Pick<
 
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
 export type ImportLookup = Store & {
-  note(change: ImportChange): void;
+  recordChange(change: ImportChange): void;
   /** Fetches the minions that are not cached yet, in a single query. */
   readMinions(
     minionRefs: readonly { master: string; id: string }[],
@@ -138,7 +138,7 @@ export function createImportLookup(store: Store): ImportLookup {
       const keys = new Set(minionRefs.map(({ master, id }) => `${master}/${id}`)).difference(minions);
       for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
     },
-    note(change) {
+    recordChange(change) {
       if (change.kind === 'master.put')
         masters.set(change.record.id, { ...change.record, tick: PLANNED_TICK });
       if (change.kind === 'minion.put') {

@@ -59,7 +59,7 @@ test('remembers a minion that was planned in an earlier group', async () => {
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const lookup = createImportLookup(store);
   const record = { master: 'm1', id: 'new', collections: [], registeredBy: 'ann' };
-  lookup.note({ kind: 'minion.put', expect: 'absent', record });
+  lookup.recordChange({ kind: 'minion.put', expect: 'absent', record });
   const pillar = { kind: 'pillar', tgt_type: 'minion', master: 'm1', minion_id: 'new' };
   await prefetchRecords(store, lookup, [zBulkRecord.parse({ ...pillar, name: 'port', value: 'x' })], 'ann');
   assert.equal((await lookup.getMinion('m1', 'new'))?.id, 'new');

@@ -32,9 +32,9 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
   return {
     drop: stage.drop,
     /** Stages changes that have no event or audit record of their own. */
-    async addQuiet(changes: readonly ImportChange[]): Promise<void> {
+    async addUnaudited(changes: readonly ImportChange[]): Promise<void> {
       await stage.add(changes);
-      collector.addQuiet(changes);
+      collector.addUnaudited(changes);
     },
     /** Encrypts and stages one batch from `forEachBatch`. */
     async add(steps: readonly ImportStep[]): Promise<void> {
@@ -69,7 +69,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
         audited,
         offer: () => ({ ...collector.read(change.door), ...files }),
       };
-      return (await estate.submit({ ...change, events: events.drafts(), bulk, previewed })).clock.tick;
+      return (await estate.submit({ ...change, events: events.buildDrafts(), bulk, previewed })).clock.tick;
     },
   };
 }

@@ -21,7 +21,7 @@ import { fetchSecretTypes } from '../secrets/types.ts';
 import type { ImportStep } from './planned.ts';
 import type { ReadFindings } from './read-records.ts';
 
-export type ImportWarning = ImportReport['warnings'][number] & { isOfSecret: boolean };
+export type ImportWarning = ImportReport['warnings'][number] & { isAboutSecret: boolean };
 
 /**
  * Warns about parts of a record that may not be stored as intended. The report goes into the audit log, so warnings
@@ -36,14 +36,11 @@ export function findRecordWarnings(
   const respellingWarnings = respellings.map((respelling) => ({
     line: respelling.line,
     detail: describeRespelling(respelling, isAboutSecret || 'perhaps'),
-    isOfSecret: isAboutSecret,
+    isAboutSecret,
   }));
   const ruleWarnings = record.kind === 'collection' && record.rule ? getRuleWarnings(record.rule) : [];
   if (record.kind !== 'pillar')
-    return [
-      ...ruleWarnings.map((detail) => ({ line, detail, isOfSecret: isAboutSecret })),
-      ...respellingWarnings,
-    ];
+    return [...ruleWarnings.map((detail) => ({ line, detail, isAboutSecret })), ...respellingWarnings];
   const isEmpty = isAboutSecret && (record.value === null || record.value === '');
   const isInSecret = ({ path = [] }: YamlOmission) => {
     if (record.outline === undefined) return isAboutSecret;
@@ -59,13 +56,11 @@ export function findRecordWarnings(
     ...getMergeOptionsWarnings({ name: record.name, value: record.value ?? record.outline ?? null }),
   ];
   return [
-    ...details.flatMap((detail) =>
-      detail === undefined ? [] : [{ line, detail, isOfSecret: isAboutSecret }],
-    ),
+    ...details.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isAboutSecret }])),
     ...omissions.filter(isInSecret).map((omission) => ({
       line: omission.line,
       detail: describeOmission(omission),
-      isOfSecret: true,
+      isAboutSecret: true,
     })),
     ...respellingWarnings,
   ];
@@ -97,7 +92,7 @@ export async function findTypeChanges(
       {
         line,
         detail: `the secret will change from ${describeValueType(oldType)} to ${describeValueType(newType)}`,
-        isOfSecret: true,
+        isAboutSecret: true,
       },
     ];
   });

@@ -63,7 +63,7 @@ export type PillarComparison = {
   fails: boolean;
   rows: readonly PillarDiffRow[];
   broken: readonly BrokenReference[];
-  trials: readonly SchemaCheck[];
+  schemaChecks: readonly SchemaCheck[];
   more: boolean;
 };
 type OutcomesByName = ReadonlyMap<string, PillarComparison>;
@@ -76,7 +76,7 @@ type MinionGroup = {
   schemas: BeforeAfter<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   /** The outcomes that its minions share, and the names in its scopes that depend on each minion's grains instead. */
-  compared?: { outcomes: OutcomesByName; ofGrains: readonly string[] };
+  compared?: { outcomes: OutcomesByName; grainDependentNames: readonly string[] };
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
 export type MinionGroups = readonly MinionGroup[];
@@ -176,7 +176,7 @@ export function createPillarComparer({
       if (!names.has(name)) continue;
       // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
       // errors in other names are still found.
-      if (merges.some((pillarMerge) => pillarMerge.hasGivenUp())) merges = startMerges();
+      if (merges.some((pillarMerge) => pillarMerge.hasHitErrorLimit())) merges = startMerges();
       const hasReferences = graphs.some(({ targets }) => targets.has(name));
       const nameSchemas = mapBeforeAfter(
         schemas,
@@ -191,7 +191,7 @@ export function createPillarComparer({
         evenHidden: includeHidden,
         isExact,
       });
-      if (outcome.rows.length + outcome.broken.length + outcome.trials.length > 0 || outcome.more)
+      if (outcome.rows.length + outcome.broken.length + outcome.schemaChecks.length > 0 || outcome.more)
         outcomes.set(name, { env, ...outcome });
     }
     return outcomes;
@@ -200,7 +200,7 @@ export function createPillarComparer({
   function compareShared(group: MinionGroup): NonNullable<MinionGroup['compared']> {
     const groupNames = [...collectNames(group)];
     const shared = group.isTouched ? groupNames.filter((name) => !usesGrains(name)) : [];
-    return { outcomes: compareNames(group, shared), ofGrains: groupNames.filter(usesGrains) };
+    return { outcomes: compareNames(group, shared), grainDependentNames: groupNames.filter(usesGrains) };
   }
 
   /** Merges a name separately for this minion only if it depends on the minion's own pillars or grains. */
@@ -211,7 +211,8 @@ export function createPillarComparer({
   ): PillarComparison[] {
     group.compared ??= compareShared(group);
     const { outcomes } = group.compared;
-    const grainDependentNames = grains !== undefined || group.isTouched ? group.compared.ofGrains : [];
+    const grainDependentNames =
+      grains !== undefined || group.isTouched ? group.compared.grainDependentNames : [];
     if (ownScope === undefined && grainDependentNames.length === 0) return [...outcomes.values()];
     const ownNames = listAffectedNames(ownScope?.flatMap((side) => [...side.values()]) ?? []);
     if (ownNames.includes(EVERY_NAME)) for (const name of collectNames(group)) ownNames.push(name);
@@ -226,7 +227,7 @@ export function createPillarComparer({
   }
 
   return {
-    groupsOf: getGroups,
+    getGroups,
     /** Whether `compare` needs the grains of each minion. */
     needsGrains: findReachableNames(graphs, 'targets', names).has(GRAINS_TARGET),
     /**
@@ -277,14 +278,14 @@ function compareName(
   const [before, after] = mapBeforeAfter(merges, (merge) => merge.resolve(name, includeHidden));
   const alreadyBroken = new Set(before.faults.map(({ path }) => describeFieldPath(path, name)));
   // If the earlier merge hit the error limit, we can't tell which errors are new, and it already fails anyway.
-  const broken = (merges[0].hasGivenUp() ? [] : after.faults).flatMap((problem) => {
+  const broken = (merges[0].hasHitErrorLimit() ? [] : after.faults).flatMap((problem) => {
     const path = describeFieldPath(problem.path, name);
     const { reason } = problem;
     return alreadyBroken.has(path)
       ? []
       : { key: `${path}\0${reason}`, path, reason, isRunaway: isCycleOrOverLimit(problem) };
   });
-  const fails = after.faults.length > 0 || merges[1].hasGivenUp();
+  const fails = after.faults.length > 0 || merges[1].hasHitErrorLimit();
   // A value with a broken reference was never delivered or validated, so all of its schema violations count as new.
   const previousSchemas = before.faults.length > 0 ? [] : schemas[0];
   const schemaChecks = (fails ? [] : schemas[1]).map(
@@ -294,12 +295,15 @@ function compareName(
       hasMarkers: merges.some((merge) => merge.find(name)?.layers.some(({ isSecret }) => isSecret)),
     }),
   );
-  const result = { name, fails, broken, trials: schemaChecks };
+  const result = { name, fails, broken, schemaChecks };
   // Stored approvals cover a failing name only by its broken references.
   if (onlyBroken || (fails && isExact)) return { ...result, rows: [], more: false };
   if (!fails) return { ...result, ...diffMergedPillar(name, before.value, after.value, isExact) };
   // Show a failing name too, because the minion gets it without another review once the missing grain arrives.
-  const { rows, more } = diffMergedPillar(name, ...mapBeforeAfter(merges, (merge) => merge.suppose(name)));
+  const { rows, more } = diffMergedPillar(
+    name,
+    ...mapBeforeAfter(merges, (merge) => merge.resolveWithPlaceholders(name)),
+  );
   const paths = new Set(broken.map(({ path }) => path));
   return {
     ...result,

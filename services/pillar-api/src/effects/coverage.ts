@@ -24,7 +24,7 @@ export function createCoverageTracker(
   change: EstateDiff,
   reach: ChangeReach,
 ) {
-  const { tree, withAllBelow } = change.fleets[1];
+  const { tree, withDescendants } = change.fleets[1];
   const writtenMinions = change.minions[1];
   const seen = new Set<string>();
   const groups = new Map<string, Group>();
@@ -40,7 +40,7 @@ export function createCoverageTracker(
   /** Whether a collection, or else the estate, has no minions besides the `count` that were seen. */
   async function isAllSeen(id: string | undefined, count: number): Promise<boolean> {
     if (reach === 'all' || (id !== undefined && reach.has(id))) return true;
-    const collections = id === undefined ? undefined : [...withAllBelow([id])];
+    const collections = id === undefined ? undefined : [...withDescendants([id])];
     const keys = await view.pickMinionKeys({ collections, limit: count + writtenMinions.size + 1 });
     return keys.every((key) => seen.has(key) || writtenMinions.has(key));
   }
@@ -51,7 +51,7 @@ export function createCoverageTracker(
       getGroup(minion.collections).size += 1;
     },
     /** Returns a function that counts one minion with these memberships toward a row. */
-    counterFor(memberships: readonly string[]): (row: Row) => void {
+    createCounter(memberships: readonly string[]): (row: Row) => void {
       const group = getGroup(memberships);
       return (row) => {
         const counts = rows.get(row) ?? new Map<Group, number>();
@@ -121,14 +121,14 @@ export function getEffectRowKey({ env, path, secret, before, after }: Row): stri
 export function viewOutcome(
   effects: Effects | undefined,
   {
-    coverageOf,
+    getCoverage,
     warnings,
-  }: { coverageOf?: CoverageLookup | undefined; warnings?: MergeWarning[] | undefined } = {},
+  }: { getCoverage?: CoverageLookup | undefined; warnings?: MergeWarning[] | undefined } = {},
 ): PlanOutcome | undefined {
   if (effects === undefined) return undefined;
   return {
     // A change to a few minions has no coverage, because their names describe it.
-    coverage: effects.changes.map((row) => coverageOf?.(row) ?? {}),
+    coverage: effects.changes.map((row) => getCoverage?.(row) ?? {}),
     warnings: warnings?.length ? warnings : undefined,
     effects_more: countOmittedNames(effects) || undefined,
   };

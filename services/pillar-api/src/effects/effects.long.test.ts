@@ -100,7 +100,7 @@ function createWriteCheck(
   verdicts = getVerdicts('pillar', WRITE),
 ) {
   const read = async () => ({ incarnation: '', tick: 0 });
-  const clock = { read, recall: read, note() {} };
+  const clock = { read, getCached: read, record() {} };
   return async (mutations: Mutation[]) => {
     const change = { mutations, records: await compareRecords(store as Estate['store'], mutations) };
     const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
@@ -133,7 +133,7 @@ async function openEstate(...pillars: Mutation[]) {
     effects,
     check: (...mutations: Mutation[]) => createWriteCheck(store, references)(mutations),
     /** Lists each new violation as its path, its schema's scope and the affected minions. */
-    misfits: async (...mutations: Mutation[]) =>
+    listViolations: async (...mutations: Mutation[]) =>
       ((await findEffects(store, references, mutations, { schemas })).misfits ?? []).map((row) =>
         [
           row.env === undefined ? row.path : `${row.path} in ${row.env}`,
@@ -392,11 +392,15 @@ test('the effects match the difference between full merges before and after the 
     const snapshot = await store.snapshot({ ...EMPTY_QUERY, scopes });
     const keys = toLayeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
     const find = (name: string) => keys.find((key) => key.name === name);
-    const resolver = createOutlineResolver(find, { facts: buildMinionFacts('m', id), mostFaults: 100 });
+    const resolver = createOutlineResolver(find, { facts: buildMinionFacts('m', id), maxProblems: 100 });
     const values = new Map(
       keys.filter((key) => !isHiddenKey(key)).map(({ name }) => [name, resolver.resolve(name)]),
     );
-    return { values, faults: resolver.faults, collections: new Set(minion.collections.flatMap(tree.branch)) };
+    return {
+      values,
+      faults: resolver.problems,
+      collections: new Set(minion.collections.flatMap(tree.branch)),
+    };
   };
   const NAMES = ['x', 'y', 'z'];
   const name = fc.constantFrom(...NAMES);
@@ -548,21 +552,25 @@ test('a schema applies to the merged value, across overrides, references, enviro
     putSchema('eu', 'app', { ...PORT, additionalProperties: false }),
     putSchema('idle', 'tls', true, true),
   );
-  const { misfits } = estate;
-  assert.deepEqual(await misfits(create('a', 'app', { port: '80' })), ['app:port | collection eu | a']);
-  assert.deepEqual(await misfits(create('c', 'app', { port: '80' })), []);
-  assert.deepEqual(await misfits(update('base', 'net', { port: 'x' })), ['app:port | collection eu | a']);
-  assert.deepEqual(await misfits(create('dev', 'net', { port: 'x' })), [
+  const { listViolations } = estate;
+  assert.deepEqual(await listViolations(create('a', 'app', { port: '80' })), [
+    'app:port | collection eu | a',
+  ]);
+  assert.deepEqual(await listViolations(create('c', 'app', { port: '80' })), []);
+  assert.deepEqual(await listViolations(update('base', 'net', { port: 'x' })), [
+    'app:port | collection eu | a',
+  ]);
+  assert.deepEqual(await listViolations(create('dev', 'net', { port: 'x' })), [
     'app:port in dev | collection eu | a',
   ]);
-  assert.deepEqual(await misfits(putMinion('d', ['web'])), ['app:port | collection eu | d']);
-  assert.deepEqual(await misfits(putCollection('db', 'eu')), ['app:user | collection eu | c']);
-  assert.deepEqual(await misfits(putMinion('c', ['db', 'idle'])), ['tls | collection idle | c']);
-  assert.deepEqual(await misfits(putMinion('c', ['db', 'idle']), create('c', 'tls', 1)), []);
-  assert.deepEqual(await misfits(putMinion('c', ['idle']), create('c', 'tls', 1, true)), [
+  assert.deepEqual(await listViolations(putMinion('d', ['web'])), ['app:port | collection eu | d']);
+  assert.deepEqual(await listViolations(putCollection('db', 'eu')), ['app:user | collection eu | c']);
+  assert.deepEqual(await listViolations(putMinion('c', ['db', 'idle'])), ['tls | collection idle | c']);
+  assert.deepEqual(await listViolations(putMinion('c', ['db', 'idle']), create('c', 'tls', 1)), []);
+  assert.deepEqual(await listViolations(putMinion('c', ['idle']), create('c', 'tls', 1, true)), [
     'tls | collection idle | c',
   ]);
-  assert.deepEqual(await misfits(putSchema('base', 'app', PORT)), ['app:port | base | d']);
+  assert.deepEqual(await listViolations(putSchema('base', 'app', PORT)), ['app:port | base | d']);
 });
 
 test('only new violations are rejected, even among many old ones, and a new minion may lack keys', async () => {
@@ -575,15 +583,16 @@ test('only new violations are rejected, even among many old ones, and a new mini
     ...Object.keys(MINIONS).map((id) => create(id, 'host', { name: id })),
     create('base', 'host', {}),
   );
-  const { misfits, store, references } = estate;
-  assert.deepEqual(await misfits(update('base', 'ports', { ...many, k0: 'other', z: 2 })), []);
-  assert.deepEqual(await misfits(update('base', 'ports', { ...many, z: 'x' })), [
+  const { listViolations, store, references } = estate;
+  assert.deepEqual(await listViolations(update('base', 'ports', { ...many, k0: 'other', z: 2 })), []);
+  assert.deepEqual(await listViolations(update('base', 'ports', { ...many, z: 'x' })), [
     'ports:z | base | a,b,c,d,new',
   ]);
-  assert.deepEqual(await misfits(putSchema('base', 'host', { required: ['name'] }, true)), []);
-  assert.deepEqual(await misfits(putSchema('base', 'host', { required: ['name'] }), remove('a/host')), [
-    'host | base | a',
-  ]);
+  assert.deepEqual(await listViolations(putSchema('base', 'host', { required: ['name'] }, true)), []);
+  assert.deepEqual(
+    await listViolations(putSchema('base', 'host', { required: ['name'] }), remove('a/host')),
+    ['host | base | a'],
+  );
   const options = { schemas, signal: new AbortController().signal };
   const violations = await findAllSchemaViolations(
     store,
@@ -603,7 +612,7 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
   const pin = { type: 'string', pattern: '^[0-9]{4}$' };
   await using estate = await openEstate(ENABLE_REVIEWS);
   const validate = (schema: unknown, value: unknown) =>
-    estate.misfits(putSchema('db', 'x', schema), create('db', 'x', value));
+    estate.listViolations(putSchema('db', 'x', schema), create('db', 'x', value));
   const keys = Array.from({ length: 12 }, () => secret);
   assert.deepEqual(await validate({ items: pin, uniqueItems: true }, [...keys, 'no']), [
     'x:12 | collection db | b,c',
@@ -617,7 +626,7 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
   ]);
   const name = { '!text': ['$', '{colonnade:master}-$', '{colonnade:host}'].join('') };
   assert.deepEqual(
-    await estate.misfits(putSchema('base', 'x', { pattern: '^m-[a-d]$' }), create('base', 'x', name)),
+    await estate.listViolations(putSchema('base', 'x', { pattern: '^m-[a-d]$' }), create('base', 'x', name)),
     [],
   );
   assert.deepEqual(await validate({ const: 'other' }, name), ['x | collection db | b,c']);
@@ -626,7 +635,7 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
     ["x:'80' | collection db | b,c"],
   );
   const licence = putSchema('base', 'licence', { type: 'object', required: ['key'] }, true);
-  assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: wholeSecret }), []);
+  assert.deepEqual(await estate.listViolations(licence, { kind: 'pillar.create', record: wholeSecret }), []);
 });
 
 test('a schema rejects a forced write, but not an automatic one', async () => {
@@ -685,7 +694,9 @@ test('a stricter schema, a moved collection and a new environment are checked', 
 test('validates all values, even when they exceed one batch', async () => {
   const large = (id: string) => create(id, 'app', { port: 'http', text: id.repeat(100 * 1024) });
   await using estate = await openEstate(ENABLE_REVIEWS, ...Object.keys(MINIONS).map(large));
-  assert.deepEqual(await estate.misfits(putSchema('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
+  assert.deepEqual(await estate.listViolations(putSchema('base', 'app', PORT)), [
+    'app:port | base | a,b,c,d',
+  ]);
 });
 
 test("shows each minion's own grain values, and an inventory affects only its own minion", async () => {
@@ -729,7 +740,7 @@ test('effects are described by the collections that they cover completely', asyn
       getCoverage = lookup;
     };
     const effects = await findEffects(store, references, mutations, { onCoverage });
-    return viewOutcome(effects, { coverageOf: getCoverage })?.coverage;
+    return viewOutcome(effects, { getCoverage })?.coverage;
   };
   const [web, db] = [
     { id: 'web', count: 4 },

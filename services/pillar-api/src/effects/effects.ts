@@ -55,11 +55,11 @@ type Store = Pick<EstateStore, 'openView'>;
 /** Receives the effects on some of the minions, both as they are shown and as exact rows. */
 export type EffectsWatcher = {
   /** Minions that do not exist, but are compared as if they did. They don't count toward the effects. */
-  supposed: readonly ComparedMinion[];
+  hypotheticalMembers: readonly ComparedMinion[];
   /** Receives the pillars as they are read, before `identify` converts them for the exact rows. */
   prepare(pillars: readonly PillarRecord[]): Promise<void>;
   identify: LayerConverter;
-  wants(member: ComparedMinion): boolean;
+  shouldWatch(member: ComparedMinion): boolean;
   add(
     member: ComparedMinion,
     shownOutcomes: readonly PillarComparison[],
@@ -81,7 +81,7 @@ type Options = {
   /** Validates pillars against their schemas. If omitted, schemas are not checked. */
   schemas?: SchemaRunner;
   /** Skips comparing values, and checks only the names that have a schema. */
-  onlyMisfits?: boolean;
+  onlyViolations?: boolean;
   /** Called with the names that the reported problems depend on. */
   onDependencies?(dependencies: PillarDependencies): void;
   /** Not called if the change names only a few minions. */
@@ -89,16 +89,16 @@ type Options = {
   /** Called with the written pillars that lose, or that hide a mapping or are hidden by one. */
   onWarnings?: ((warnings: MergeWarning[]) => void) | undefined;
   /** Checks whether any written pillar loses. By default, only new ones in collections with a rule are checked. */
-  suspectsAll?: boolean;
+  checksAllPillars?: boolean;
   /** Compares only the minions with these scopes. */
-  among?: readonly string[] | undefined;
+  minionScopes?: readonly string[] | undefined;
   signal?: AbortSignal | undefined;
 };
 
 /** The options of a search for the problems that the estate already has. */
 type SearchOptions = {
   /** Compares against an estate without pillars, so that every problem counts as new. */
-  fromNothing?: boolean;
+  againstEmpty?: boolean;
   within?: readonly string[] | undefined;
   /** Called with the scope of each minion that has a broken reference. */
   onBroken?(scope: string): void;
@@ -145,17 +145,17 @@ export async function findWholePillars(
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
   const watcher = watch(change);
-  const members = watcher.supposed.filter(watcher.wants);
+  const members = watcher.hypotheticalMembers.filter(watcher.shouldWatch);
   for await (const page of streamAffectedMinions(view, change, []))
-    members.push(...page.filter(watcher.wants));
+    members.push(...page.filter(watcher.shouldWatch));
   if (members.length === 0) return members;
 
   const names = await readNames(view, change, members);
   const minionScopes = members.map(({ minion }) => minionEnv(minion.id, minion.master));
   const graphs = [await references(), buildChangeGraph(change)];
   await compareAll(view, { ...change, names: [...names] }, graphs, {
-    fromNothing: true,
-    among: minionScopes,
+    againstEmpty: true,
+    minionScopes,
     watch: () => watcher,
   });
   return members;
@@ -205,7 +205,10 @@ export async function findBrokenReferences(
           estate,
           (await Array.fromAsync(streamAffectedMinions(view, estate, within))).flat(),
         );
-  return await compareAll(view, { ...estate, names: [...names] }, [graph], { ...options, fromNothing: true });
+  return await compareAll(view, { ...estate, names: [...names] }, [graph], {
+    ...options,
+    againstEmpty: true,
+  });
 }
 
 /**
@@ -221,7 +224,7 @@ export async function findAllSchemaViolations(
   await using view = await store.openView();
   const change = await readEstateDiff(view, []);
   const schemaChange = compareSchemas([[], (await readSchemas(view)).filter(isWanted)], change);
-  const searchOptions = { ...options, fromNothing: true, onlyMisfits: true };
+  const searchOptions = { ...options, againstEmpty: true, onlyViolations: true };
   return (await compareAll(view, change, [await references()], searchOptions, schemaChange)).misfits ?? [];
 }
 
@@ -232,28 +235,28 @@ async function compareAll(
   options: Options & SearchOptions,
   schemaChange: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
-  const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
+  const { firstBroken = false, againstEmpty = false, onlyViolations = false, minionScopes, signal } = options;
   const tally = createEffectsTally();
   const pause = createPause(signal);
   const validator = createBatchValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
-  const onlyBroken = watcher === undefined && (firstBroken || fromNothing || onlyMisfits);
+  const onlyBroken = watcher === undefined && (firstBroken || againstEmpty || onlyViolations);
   // A search lists all of its minions' names, so any other referrer belongs to other minions.
   const affected = [
-    ...(fromNothing ? change.names : findReachableNames(graphs, 'referrers', change.names)),
+    ...(againstEmpty ? change.names : findReachableNames(graphs, 'referrers', change.names)),
     ...schemaChange.moved,
   ];
   const canBreak = (name: string) =>
-    schemaChange.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
+    schemaChange.names.has(name) || (!onlyViolations && graphs.some(({ targets }) => targets.has(name)));
   const names = new Set(affected.filter((name) => name !== GRAINS_TARGET && (!onlyBroken || canBreak(name))));
-  const findsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
+  const findsMemberships = !onlyBroken && !againstEmpty && (change.movesScopes || change.minions[1].size > 0);
   if (names.size === 0 && !findsMemberships) return tally.result();
 
   const readBoth = createScopeReader(view, findReachableNames(graphs, 'targets', names), change.pillars);
   const read: typeof readBoth = async (scopes) => {
     const [before, after] = await readBoth(scopes);
     await watcher?.prepare([...before.values(), ...after.values()].flatMap((scope) => [...scope.values()]));
-    return [fromNothing ? new Map() : before, after];
+    return [againstEmpty ? new Map() : before, after];
   };
   const { removed, added } = change.pillars;
   const changed = new Set(
@@ -278,9 +281,9 @@ async function compareAll(
   const listCollections = (members: readonly ComparedMinion[]) =>
     members.flatMap(({ collections }) => collections.flat());
   const changedShared = filterSharedScopes(change.fleets, changed);
-  const hypotheticalMembers = watcher?.supposed.filter(watcher.wants) ?? [];
+  const hypotheticalMembers = watcher?.hypotheticalMembers.filter(watcher.shouldWatch) ?? [];
   await load([...extractCollectionIds(changedShared), ...listCollections(hypotheticalMembers)]);
-  const comparerOptions = { sides, names, graphs, changed: fromNothing ? loaded : changed, onlyBroken };
+  const comparerOptions = { sides, names, graphs, changed: againstEmpty ? loaded : changed, onlyBroken };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
   const toDisplayLayer = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
   const comparer = createPillarComparer({
@@ -295,8 +298,8 @@ async function compareAll(
     ownScope?: BeforeAfter<ScopePillars>,
     grains?: BeforeAfter<ValueObject>,
   ) => {
-    if (exactComparer === undefined || !watcher?.wants(member)) return;
-    const groups = exactComparer.groupsOf(member.collections, member.minion.master);
+    if (exactComparer === undefined || !watcher?.shouldWatch(member)) return;
+    const groups = exactComparer.getGroups(member.collections, member.minion.master);
     watcher.add(member, outcomes, exactComparer.compare(groups, ownScope, grains));
   };
   for (const member of hypotheticalMembers) {
@@ -312,20 +315,22 @@ async function compareAll(
     await pause();
   }
   tally.add('nobody', runaways);
-  const newMinionOutcomes = comparer.compare(comparer.groupsOf([[], []]));
+  const newMinionOutcomes = comparer.compare(comparer.getGroups([[], []]));
   tally.add('new', newMinionOutcomes);
-  await validator.judgeNew(newMinionOutcomes);
+  await validator.validateNewMinion(newMinionOutcomes);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const hidesMemberships = options.compatibility === '0.4';
   const compareMemberships = createMembershipComparer(mapBeforeAfter(sides, ({ tree }) => tree));
   const warningFinder =
-    options.onWarnings && createMergeWarningFinder(change, options.suspectsAll, among !== undefined);
-  const searchedScopes = options.within ?? (fromNothing ? [BASE_ENV] : changed);
+    options.onWarnings &&
+    createMergeWarningFinder(change, options.checksAllPillars, minionScopes !== undefined);
+  const searchedScopes = options.within ?? (againstEmpty ? [BASE_ENV] : changed);
   const reach = findReach(change, searchedScopes);
-  const coverage = !among && options.onCoverage ? createCoverageTracker(view, change, reach) : undefined;
-  const pages = among
-    ? streamNamedMinions(view, change, among)
+  const coverage =
+    !minionScopes && options.onCoverage ? createCoverageTracker(view, change, reach) : undefined;
+  const pages = minionScopes
+    ? streamNamedMinions(view, change, minionScopes)
     : streamAffectedMinions(view, change, searchedScopes, reach);
   for await (const page of pages) {
     await load(listCollections(page));
@@ -333,10 +338,10 @@ async function compareAll(
       const { minion, collections } = member;
       const scope = minionEnv(minion.id, minion.master);
       coverage?.addMinion(minion);
-      const groups = comparer.groupsOf(collections, minion.master);
+      const groups = comparer.getGroups(collections, minion.master);
       const joined = findsMemberships ? compareMemberships(collections) : [];
       const isReached =
-        fromNothing ||
+        againstEmpty ||
         joined.length > 0 ||
         changed.has(scope) ||
         change.grains.has(formatMinionKey(minion)) ||
@@ -358,7 +363,7 @@ async function compareAll(
       tally.add(
         { minion: formatMinionKey(minion) },
         hidesMemberships ? outcomes : [...outcomes, ...joined],
-        coverage?.counterFor(minion.collections),
+        coverage?.createCounter(minion.collections),
       );
       if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
       validator.add(minion, outcomes);

@@ -22,7 +22,7 @@ export function findReach({ fleets, movesScopes }: EstateDiff, scopes: Iterable<
   const shared = filterSharedScopes(fleets, scopes);
   const roots = extractCollectionIds(shared);
   if (movesScopes || roots.length < shared.length) return 'all';
-  return fleets[0].withAllBelow(roots).union(fleets[1].withAllBelow(roots));
+  return fleets[0].withDescendants(roots).union(fleets[1].withDescendants(roots));
 }
 
 /**

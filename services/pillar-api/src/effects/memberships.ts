@@ -23,7 +23,7 @@ export function createMembershipComparer(trees: BeforeAfter<CollectionTree>) {
       ...buildRows('before', before.difference(after)),
       ...buildRows('after', after.difference(before)),
     ];
-    const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], trials: [] };
+    const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], schemaChecks: [] };
     return rows.length === 0 ? [] : [{ ...outcome, fails: false, more: false }];
   };
   return (collections: BeforeAfter<readonly string[]>): readonly PillarComparison[] => {

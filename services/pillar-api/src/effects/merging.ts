@@ -24,9 +24,9 @@ export type PillarMerge = {
     includeHidden: boolean,
   ): { value: OutlineResolution | undefined; faults: readonly MarkerProblem[] };
   /** Resolves a name with a placeholder for each missing grain. Other broken references become null. */
-  suppose(name: string): OutlineResolution | undefined;
+  resolveWithPlaceholders(name: string): OutlineResolution | undefined;
   /** Whether the merge has hit the error limit and stopped looking for more. */
-  hasGivenUp(): boolean;
+  hasHitErrorLimit(): boolean;
 };
 
 /** Facts stay as placeholders, so that otherwise identical minions compare equal. */
@@ -64,24 +64,24 @@ export function createMerger(
     const resolver = createOutlineResolver(find, {
       facts: FACT_PLACEHOLDERS,
       grains,
-      supposesGrains,
-      supposesGenerated: true,
-      showsStops: true,
-      mostFaults: MAX_PROBLEMS,
+      assumeGrains: supposesGrains,
+      assumeGenerated: true,
+      showStops: true,
+      maxProblems: MAX_PROBLEMS,
     });
     const resolve: PillarMerge['resolve'] = (name, includeHidden) => {
       const key = find(name);
       if (key === undefined || (!includeHidden && isHiddenKey(key))) return { value: undefined, faults: [] };
       if (!key.layers.some(({ isSecret }) => isSecret))
         return { value: { value: mergePlain(key), isSecret: false, isMarked: false }, faults: [] };
-      const previousCount = resolver.faults.length;
-      return { value: resolver.resolve(name), faults: resolver.faults.slice(previousCount) };
+      const previousCount = resolver.problems.length;
+      return { value: resolver.resolve(name), faults: resolver.problems.slice(previousCount) };
     };
     return {
       find,
       // A merge of its own, because one that has hit the error limit resolves every marker to null.
-      suppose: (name) => start(scopes, grains, true).resolve(name, false).value,
-      hasGivenUp: () => resolver.faults.length >= MAX_PROBLEMS,
+      resolveWithPlaceholders: (name) => start(scopes, grains, true).resolve(name, false).value,
+      hasHitErrorLimit: () => resolver.problems.length >= MAX_PROBLEMS,
       resolve(name, includeHidden) {
         try {
           return resolve(name, includeHidden);

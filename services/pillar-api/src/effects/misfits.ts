@@ -16,10 +16,10 @@ import type { EffectsTally } from './tally.ts';
 
 // Finds new schema violations in merged values. The comparison selects the values to validate.
 
-export type SchemaRunner = Pick<SchemaEngine, 'newFaultsOf'>;
+export type SchemaRunner = Pick<SchemaEngine, 'findNewViolations'>;
 
 export type PillarViolation = Pick<SchemaViolationRow, 'name' | 'path' | 'reason' | 'scope'>;
-type PendingCase = { trial: SchemaCheck; one: ValidationCase };
+type PendingCase = { check: SchemaCheck; validationCase: ValidationCase };
 
 /** Each request to the schema thread gets one second regardless of its size, so batches must stay small. */
 const BATCH_CHARS = 256 * 1024;
@@ -50,16 +50,16 @@ export function createBatchValidator(
   }
 
   async function validateBatch(batch: readonly PendingCase[]): Promise<void> {
-    const [before, after] = (batch[0] as PendingCase).trial.schemas;
+    const [before, after] = (batch[0] as PendingCase).check.schemas;
     const cases = {
       schema: after.document,
       former: (before ?? after).document,
-      cases: batch.map(({ one }) => one),
+      cases: batch.map(({ validationCase }) => validationCase),
     };
-    const violations = await runner?.newFaultsOf(caller, cases).catch((error: unknown) => {
+    const violations = await runner?.findNewViolations(caller, cases).catch((error: unknown) => {
       throw withSchemaLocation(error, after);
     });
-    for (const [i, { trial: check }] of batch.entries())
+    for (const [i, { check }] of batch.entries())
       violationsByCheck.set(
         check,
         violations?.[i]?.map((violation) => toPillarViolation(check, violation)) ?? [],
@@ -67,35 +67,35 @@ export function createBatchValidator(
   }
 
   async function validatePending(): Promise<void> {
-    const batches = new Map<string, { asked: PendingCase[]; chars: number }>();
+    const batches = new Map<string, { cases: PendingCase[]; chars: number }>();
     for (const { minion, outcomes } of pending) {
-      for (const check of outcomes.flatMap(({ trials }) => trials)) {
+      for (const check of outcomes.flatMap(({ schemaChecks }) => schemaChecks)) {
         const validationCase = violationsByCheck.has(check)
           ? undefined
           : prepare(check, minion && buildMinionFacts(minion.master, minion.id));
         if (validationCase === undefined) continue;
         const key = `${check.schemas[0] === undefined} ${check.schemas[1].id}`;
-        const batch = batches.get(key) ?? { asked: [], chars: 0 };
+        const batch = batches.get(key) ?? { cases: [], chars: 0 };
         batches.set(key, batch);
-        batch.asked.push({ trial: check, one: validationCase });
+        batch.cases.push({ check, validationCase });
         batch.chars += validationCase.after.json.length + (validationCase.before?.json.length ?? 0);
         if (batch.chars < BATCH_CHARS) continue;
         batches.delete(key);
-        await validateBatch(batch.asked);
+        await validateBatch(batch.cases);
       }
       await pause();
     }
-    for (const { asked } of batches.values()) await validateBatch(asked);
+    for (const { cases } of batches.values()) await validateBatch(cases);
   }
 
   /** Tallies a minion's violations. For other environments, it counts only the violations that `auto` doesn't have. */
   function count(minion: MinionMemberships | undefined, outcomes: readonly PillarComparison[]): void {
     const inAuto = new Set<string>();
-    for (const { env, trials } of outcomes)
-      for (const violation of trials.flatMap((check) => violationsByCheck.get(check) ?? [])) {
+    for (const { env, schemaChecks } of outcomes)
+      for (const violation of schemaChecks.flatMap((check) => violationsByCheck.get(check) ?? [])) {
         const key = Object.values(violation).join('\0');
         if (!inAuto.has(key))
-          tally.addMisfit(
+          tally.addViolation(
             minion === undefined ? 'new' : { minion: formatMinionKey(minion) },
             key,
             violation,
@@ -116,14 +116,14 @@ export function createBatchValidator(
   }
 
   function add(minion: MinionMemberships | undefined, outcomes: readonly PillarComparison[]): void {
-    if (outcomes.some(({ trials }) => trials.length > 0)) pending.push({ minion, outcomes });
+    if (outcomes.some(({ schemaChecks }) => schemaChecks.length > 0)) pending.push({ minion, outcomes });
   }
 
   return {
     add,
     flush,
     /** Validates a new minion, then clears the cached results, because existing minions are validated more strictly. */
-    async judgeNew(outcomes: readonly PillarComparison[]): Promise<void> {
+    async validateNewMinion(outcomes: readonly PillarComparison[]): Promise<void> {
       add(undefined, outcomes);
       await flush();
       violationsByCheck = new WeakMap();

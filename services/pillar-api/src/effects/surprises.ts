@@ -20,9 +20,9 @@ import type { EstateDiff } from './read-change.ts';
 /** A written pillar that may deserve a warning. */
 type WarningCandidate = {
   /** Whether its new values have lost for every minion so far. */
-  mayLose: boolean;
+  isLosing: boolean;
   /** The paths of its new values. */
-  written: string[][];
+  writtenPaths: string[][];
   hasRule: boolean;
   /** The paths of its new references that have not replaced a mapping so far. */
   references: string[][];
@@ -63,8 +63,8 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
         : [];
     if (isLosing || references.length + details.length > 0)
       candidates.set(pillar, {
-        mayLose: isLosing,
-        written: writtenPaths,
+        isLosing,
+        writtenPaths,
         hasRule,
         winners: new Set(),
         references,
@@ -117,16 +117,16 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
 }
 
 function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: readonly ScopePillars[]): void {
-  if (!candidate.mayLose && candidate.references.length === 0) return;
+  if (!candidate.isLosing && candidate.references.length === 0) return;
   const { layers = [], strategy = 'whole' } = findLayers(scopes, pillar.name) ?? {};
-  if (candidate.mayLose) {
+  if (candidate.isLosing) {
     const contents = layers.map((origin) => ({ origin, value: getPillarContent(origin) }));
     const traced = traceMerge(contents, strategy, (mapping) => getMarkerTag(mapping) !== undefined);
     const origins = traced.filter(({ path }) =>
-      candidate.written.some((writtenPath) => overlaps(writtenPath, path)),
+      candidate.writtenPaths.some((writtenPath) => overlaps(writtenPath, path)),
     );
     const isTop = layers.length === 0 || layers.at(-1) === pillar;
-    candidate.mayLose = !isTop && origins.length > 0 && !origins.some(({ from }) => from.includes(pillar));
+    candidate.isLosing = !isTop && origins.length > 0 && !origins.some(({ from }) => from.includes(pillar));
     for (const { from } of origins) candidate.winners.add(from.at(-1) as PillarRecord);
   }
   const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
@@ -145,15 +145,15 @@ function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: read
 
 function describeLoss(
   pillar: PillarRecord,
-  { mayLose, written, hasRule, minions, winners }: WarningCandidate,
+  { isLosing, writtenPaths, hasRule, minions, winners }: WarningCandidate,
 ): string[] {
   const [winner] = winners;
-  if (!mayLose || winner === undefined) return [];
+  if (!isLosing || winner === undefined) return [];
   const advice =
     hasRule && winner.tgtType === 'collection'
       ? '. Rule-based collections apply in ID order. To make this collection win, add the minions to it by name'
       : '';
-  const [path = [], other] = written;
+  const [path = [], other] = writtenPaths;
   const subject = other === undefined ? describeFieldPath(path, pillar.name) : `the change to ${pillar.name}`;
   const reason =
     winners.size === 1

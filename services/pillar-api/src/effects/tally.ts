@@ -85,7 +85,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
       }
       if (isAffected && typeof recipient === 'object') affected += 1;
     },
-    addMisfit(
+    addViolation(
       recipient: Recipient,
       key: string,
       violation: Omit<SchemaViolationRow, keyof RowCounts>,

@@ -5,7 +5,7 @@ export type CollectionIndex = {
   collections: ReadonlyMap<string, CollectionRecord>;
   tree: CollectionTree;
   /** Returns these collections and all their descendants. */
-  withAllBelow(roots: Iterable<string>): Set<string>;
+  withDescendants(roots: Iterable<string>): Set<string>;
 };
 
 /**
@@ -26,6 +26,6 @@ export const indexCollections = memoizeByCollections(
   (list): CollectionIndex => ({
     collections: new Map(list.map((collection) => [collection.id, collection])),
     tree: createCollectionTree(list),
-    withAllBelow: createSubtreeExpander(list),
+    withDescendants: createSubtreeExpander(list),
   }),
 );

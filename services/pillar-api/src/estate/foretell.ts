@@ -8,7 +8,7 @@ const UNFINISHED_WARNING = 'the checks did not finish, so saving this may still 
 
 type PreviewRequest = Pick<
   ChangeRequest,
-  'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'
+  'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warningScopes'
 >;
 
 /**

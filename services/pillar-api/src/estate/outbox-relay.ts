@@ -22,8 +22,8 @@ import { readChanges } from './read-snapshot.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;
-  bus: Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
-  events: Pick<Telemetry, 'relayed' | 'relayLeads'>;
+  bus: Pick<Bus, 'publishDurable' | 'publishBatch' | 'isConnected'>;
+  telemetry: Pick<Telemetry, 'relayed' | 'relayLeaseChanged'>;
   lease: JobLeaseOptions<Lease>;
   /** How many milliseconds `finish` keeps publishing. */
   drainMs?: number;
@@ -75,7 +75,7 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
 
   const publishBatch = async (signal: AbortSignal): Promise<NextRound> => {
     if ((await store.readOutbox(1)).length === 0) return;
-    const fence = await leadership.take();
+    const fence = await leadership.acquire();
     if (fence === undefined) return;
     // Read again under the lease, so as not to repeat rows that the previous holder published and dropped.
     const rows = await store.readOutbox(BATCH_ROWS);
@@ -105,7 +105,7 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
     publish: (signal) =>
       publishBatch(signal).catch(async (error: unknown) => {
         // Release the lease, since another process may still be able to reach the stream.
-        await leadership.giveUp();
+        await leadership.release();
         throw error;
       }),
     async finish() {
@@ -114,14 +114,14 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
         for (let hasMore = true; hasMore && !deadline.aborted; )
           hasMore = (await publishBatch(deadline)) === 'more';
       } finally {
-        await leadership.giveUp();
+        await leadership.release();
       }
     },
   };
 }
 
 /** The relay keeps its lease between rounds, and renews it only while there are events. An idle relay writes nothing. */
-function createLeadership({ lease: terms, events }: RelayOptions) {
+function createLeadership({ lease: terms, telemetry }: RelayOptions) {
   const lease = createLease(terms);
   // A publish may use its whole budget, and must still finish before the lease expires.
   const marginMs = Math.min(terms.ttlMs / 2, PUBLISH_BUDGET_MS);
@@ -132,21 +132,21 @@ function createLeadership({ lease: terms, events }: RelayOptions) {
      * Acquires the lease, or renews it well before it expires.
      * @returns undefined while another process holds it
      */
-    async take(): Promise<Lease | undefined> {
+    async acquire(): Promise<Lease | undefined> {
       const nowMs = performance.now();
       if (currentLease === undefined ? nowMs < retryAtMs : lease.remainingMs() > marginMs + terms.ttlMs / 4)
         return currentLease;
       const before = currentLease?.fence;
       currentLease = await lease.acquire();
       retryAtMs = nowMs + Math.min(LEASE_RETRY_MS, terms.ttlMs / 4);
-      if (currentLease?.fence !== before) events.relayLeads({ fence: currentLease?.fence });
+      if (currentLease?.fence !== before) telemetry.relayLeaseChanged({ fence: currentLease?.fence });
       return currentLease;
     },
     hasTimeToPublish: (): boolean => lease.remainingMs() > marginMs,
-    async giveUp(): Promise<void> {
+    async release(): Promise<void> {
       if (currentLease === undefined) return;
       currentLease = undefined;
-      events.relayLeads({ fence: undefined });
+      telemetry.relayLeaseChanged({ fence: undefined });
       await lease.release();
     },
   };
@@ -155,17 +155,17 @@ function createLeadership({ lease: terms, events }: RelayOptions) {
 /** Reports the outbox's length and age. Every process does this, with or without the lease. */
 export async function measureOutbox(
   store: Pick<EstateStore, 'readOutbox'>,
-  telemetry: Pick<Telemetry, 'outboxSeen'>,
+  telemetry: Pick<Telemetry, 'outboxMeasured'>,
 ): Promise<void> {
   const pendingRows = await store.readOutbox(MEASURED_ROWS);
   const [oldest] = pendingRows;
   const oldestAgeMs = oldest === undefined ? 0 : Math.max(0, Date.now() - oldest.timeMs);
-  telemetry.outboxSeen({ rows: pendingRows.length, oldestAgeMs });
+  telemetry.outboxMeasured({ rows: pendingRows.length, oldestAgeMs });
 }
 
 /** @returns false if the rows must be published one at a time, which lets the rows before a bad one get through */
 async function publishAtomically(
-  { bus, events }: RelayOptions,
+  { bus, telemetry }: RelayOptions,
   rows: readonly ReturnType<typeof splitTrace>[],
   incarnation: string,
 ): Promise<boolean> {
@@ -174,8 +174,8 @@ async function publishAtomically(
     ...toMessage(row, incarnation),
     ...(trace && { headers: trace }),
   }));
-  if (!(await bus.publishTogether(messages, BATCH_BUDGET_MS))) return false;
-  for (const _ of rows) events.relayed({ duplicate: false });
+  if (!(await bus.publishBatch(messages, BATCH_BUDGET_MS))) return false;
+  for (const _ of rows) telemetry.relayed({ duplicate: false });
   return true;
 }
 
@@ -188,7 +188,7 @@ async function publishRow(options: RelayOptions, row: OutboxRow, incarnation: st
     { ...toMessage(row, incarnation), allowDuplicate: true },
     startCall(PUBLISH_BUDGET_MS),
   );
-  options.events.relayed({ duplicate });
+  options.telemetry.relayed({ duplicate });
 }
 
 /** Builds the CloudEvent for an outbox row. The result is byte-for-byte the same every time. */

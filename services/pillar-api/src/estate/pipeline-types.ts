@@ -98,7 +98,7 @@ export type ChangeRequest = EstateWrite & {
   /** Makes a preview test the written rules against every minion, even if none changes, and predict what holds it. */
   showsMatches?: boolean;
   /** Makes a preview without faults warn of the surprises for the minions with these scopes, instead of for all. */
-  warnsAmong?: readonly string[] | undefined;
+  warningScopes?: readonly string[] | undefined;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
   onRecords?(outcome: ChangeOutcome): void;
   /** The change's outcome, if the entry point has just previewed it. */
@@ -191,7 +191,7 @@ export type ChangeOutcome = Required<EstateWrite> & {
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
-  coverageOf?: ((row: Effects['changes'][number]) => Coverage) | undefined;
+  getCoverage?: ((row: Effects['changes'][number]) => Coverage) | undefined;
   /** `pillarenv` and `name` are empty unless a warning is about a pillar. */
   warnings: MergeWarning[];
   faults: readonly ChangeProblem[];

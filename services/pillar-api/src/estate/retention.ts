@@ -46,7 +46,7 @@ type Deps = {
   store: Pick<EstateStore, 'trimHistory'>;
   auditor: Auditor;
   dateGuard: DateGuard;
-  events: Pick<Telemetry, 'historyTrimmed'>;
+  telemetry: Pick<Telemetry, 'historyTrimmed'>;
   lease: JobLeaseOptions;
   /** Removes the proposals that ended before a time. */
   removeProposals(beforeMs: number, signal: AbortSignal): Promise<void>;
@@ -75,7 +75,7 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
       const result = await trim(budgetMs, signal);
       const { beforeMs } = computeRetention(settings, deps.dateGuard);
       if (result.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
-      deps.events.historyTrimmed(result);
+      deps.telemetry.historyTrimmed(result);
       const annotations = { 'colonnade/removed': String(result.removed) };
       if (result.removed > 0) await span.complete({ code: 200, annotations });
       return result;

@@ -18,7 +18,7 @@ export function draftSchema(
 ): SchemaDraft {
   const unknownKeyword = findUnknownKeyword(schema);
   if (unknownKeyword !== undefined) {
-    const reason = `${clipText(unknownKeyword.keyword, 100)} in #${clipText(unknownKeyword.at, 200)} is not a JSON Schema keyword`;
+    const reason = `${clipText(unknownKeyword.keyword, 100)} in #${clipText(unknownKeyword.location, 200)} is not a JSON Schema keyword`;
     throw new ColonnadeError('unprocessable', `schema: ${reason}; correct it, or prefix it with x-`, {
       field: 'schema',
     });

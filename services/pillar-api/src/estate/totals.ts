@@ -3,11 +3,13 @@ import { estateTotals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** The bus endpoint that reports estate totals for a generation's log. */
-export function createTotalsRoute(store: Pick<EstateStore, 'countMinions' | 'countPillarsNamed'>): Route {
+export function createTotalsRoute(
+  store: Pick<EstateStore, 'countMinions' | 'countPillarsWithPrefix'>,
+): Route {
   return createRoute(estateTotals, async () => ({
     nodes: await store.countMinions(),
-    rules: await store.countPillarsNamed('rule/'),
-    directives: await store.countPillarsNamed('directive/'),
-    techniques: await store.countPillarsNamed('technique/'),
+    rules: await store.countPillarsWithPrefix('rule/'),
+    directives: await store.countPillarsWithPrefix('directive/'),
+    techniques: await store.countPillarsWithPrefix('technique/'),
   }));
 }

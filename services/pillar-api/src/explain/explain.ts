@@ -71,14 +71,14 @@ export async function explainPast(
 ): Promise<ExplainResponse> {
   const placement = await readPastPlacement(deps.store, currentRequest, at);
   const { asked: request, scopes, gap } = await findScopes(deps, currentRequest, placement.former);
-  const past = await openPastView(deps.store, at, scopes, placement.ends);
-  const gaps = gap === undefined ? placement.gapsAt(past.tick) : [gap];
+  const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
+  const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
   const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
-    const marks = await past.scope(pillarenv);
+    const marks = await past.readScope(pillarenv);
     return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
   });
   const marksByScope = new Map<string, readonly VersionMetadata[]>();
-  for (const scope of scopes) marksByScope.set(scope, await past.scope(scope));
+  for (const scope of scopes) marksByScope.set(scope, await past.readScope(scope));
   const explanation = await fetchExplanation(deps, {
     ...request,
     ...withoutValues(changes),

@@ -8,15 +8,15 @@ type MinionQuery = {
   pillarenv: string;
   collections?: string[] | undefined;
 };
-type PickedState = { what: string; state: RecordState<{ tick: number }> };
+type PickedState = { label: string; state: RecordState<{ tick: number }> };
 
 type PastPlacement = {
   /** Undefined if nothing has changed since then, or if the minion did not exist. */
   former: PastMemberships | undefined;
   /** The next change to each record. When a time is converted to a tick, the result precedes all of these. */
-  ends: Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
+  nextChanges: Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
   /** Returns one sentence for each record that is unknown at this tick. */
-  gapsAt(tick: number): string[];
+  listGaps(tick: number): string[];
 };
 
 /**
@@ -37,7 +37,7 @@ export async function readPastPlacement(
     const state = states.find(
       ({ end }) => end === undefined || (typeof at === 'number' ? end.tick > at : end.atMs > Date.parse(at)),
     );
-    if (state !== undefined) picked.push({ what: label, state });
+    if (state !== undefined) picked.push({ label, state });
     return state?.record;
   };
   const tree = new Map<string, CollectionRecord | undefined>();
@@ -58,7 +58,7 @@ export async function readPastPlacement(
 
   const key = `${query.master}/${query.minion_id}`;
   const minion = pick(`minion ${key}`, await store.readStates('minions', key));
-  if (minion === undefined) return { former: undefined, ends: [], gapsAt: () => [] };
+  if (minion === undefined) return { former: undefined, nextChanges: [], listGaps: () => [] };
   for (const id of query.collections ?? minion.collections) await addWithAncestors(id);
   const master =
     query.pillarenv === AUTO_ENV
@@ -77,14 +77,14 @@ export async function readPastPlacement(
   };
   return {
     former: nextChanges.length + missingNotes.length === 0 ? undefined : former,
-    ends: nextChanges,
-    gapsAt: (tick) => [
+    nextChanges,
+    listGaps: (tick) => [
       ...picked.filter(({ state }) => state.record.tick > tick).map(describeGap),
       ...missingNotes,
     ],
   };
 }
 
-function describeGap({ what, state }: PickedState): string {
-  return `${what} has no history for that moment, so its state at clock ${state.record.tick} is used`;
+function describeGap({ label, state }: PickedState): string {
+  return `${label} has no history for that moment, so its state at clock ${state.record.tick} is used`;
 }

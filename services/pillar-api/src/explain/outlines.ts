@@ -53,13 +53,16 @@ export async function explainOutlines(
   );
   const resolveAll = (supposesGenerated: boolean) => {
     const facts = buildMinionFacts(explanation.master, explanation.minion_id);
-    const { resolve, faults } = createOutlineResolver(find, {
+    const { resolve, problems } = createOutlineResolver(find, {
       facts,
       grains,
-      supposesGenerated,
-      mostFaults: MAX_PROBLEMS,
+      assumeGenerated: supposesGenerated,
+      maxProblems: MAX_PROBLEMS,
     });
-    return { resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])), faults };
+    return {
+      resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])),
+      faults: problems,
+    };
   };
   let resolved = resolveAll(false);
   if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);

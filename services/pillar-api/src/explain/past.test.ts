@@ -50,7 +50,7 @@ test('a time resolves to one clock for all scopes, whichever of them changed fir
   });
   const readAt = async (at: number | string) => {
     const past = await openPastView(store, at, ['base', 'other']);
-    return [past.tick, toPidTicks(await past.scope('base')), toPidTicks(await past.scope('other'))];
+    return [past.tick, toPidTicks(await past.readScope('base')), toPidTicks(await past.readScope('other'))];
   };
   const before = ['moved', 3];
   assert.deepEqual(await readAt(4), [4, [before, ['gone', 3]], []]);
@@ -74,11 +74,11 @@ test('after trimming, the oldest available clock is the first one with a complet
   await assert.rejects(openPastView(store, 3, ['base']), trimmedError);
   await assert.rejects(openPastView(store, '1970-01-01T00:00:03.999Z', ['base']), trimmedError);
   const past = await openPastView(store, 4, ['base']);
-  assert.deepEqual(toPidTicks(await past.scope('base')), [
+  assert.deepEqual(toPidTicks(await past.readScope('base')), [
     ['a', 4],
     ['b', 3],
   ]);
-  await assert.rejects(past.scope('also'), { code: 'conflict', message: /only to clock 7,/u });
+  await assert.rejects(past.readScope('also'), { code: 'conflict', message: /only to clock 7,/u });
 });
 
 test('fails if the estate is restored between reads', async () => {

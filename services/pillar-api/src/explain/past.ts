@@ -12,7 +12,7 @@ export type PastView = {
    * Returns the versions that were in a scope.
    * @throws ColonnadeError see openPastView
    */
-  scope(pillarenv: string): Promise<readonly VersionMetadata[]>;
+  readScope(pillarenv: string): Promise<readonly VersionMetadata[]>;
 };
 
 type Store = Pick<EstateStore, 'findScopeChange' | 'listScopePids' | 'readScopePage'>;
@@ -57,7 +57,7 @@ export async function openPastView(
   await load(pillarenvs, requestedMoment);
   return {
     tick,
-    async scope(pillarenv) {
+    async readScope(pillarenv) {
       if (!loadedScopes.has(pillarenv)) await load([pillarenv], { tick });
       return loadedScopes.get(pillarenv)?.marks ?? [];
     },

@@ -8,7 +8,7 @@ export type MovedFieldFinder = (
   removedFields: ReadonlyMap<string, Iterable<ExposureReason>>,
 ) => Promise<ExposureFinding[]>;
 
-type Holders = Map<string, Omit<ExposureFinding, 'why'>[]>;
+type Holders = Map<string, Omit<ExposureFinding, 'reasons'>[]>;
 type Store = Pick<EstateStore, 'listOutlines'>;
 
 /** The outlines are read at most once, when they are first needed. */
@@ -18,7 +18,7 @@ export function createMovedFieldFinder(store: Store): MovedFieldFinder {
     if (removedFields.size === 0) return [];
     holders ??= await readHolders(store);
     return [...removedFields].flatMap(([id, reasons]) =>
-      (holders?.get(id) ?? []).map((holder) => ({ ...holder, why: [...reasons] })),
+      (holders?.get(id) ?? []).map((holder) => ({ ...holder, reasons: [...reasons] })),
     );
   };
 }

@@ -66,13 +66,16 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
 
   const deps = { store, bus, call: startCall(60_000) };
   const { findings, limits } = await findMinionExposure(deps, { master: 'm', id: 'web', collections: [] });
-  assert.deepEqual(findings.map(({ pillar, why }) => `${pillar.pillarenv} ${pillar.name} ${why}`).sort(), [
-    'base hid former-scope',
-    'base stays scope',
-    'base target referred',
-    'other moved former-scope',
-    'other receiver former-scope',
-  ]);
+  assert.deepEqual(
+    findings.map(({ pillar, reasons }) => `${pillar.pillarenv} ${pillar.name} ${reasons}`).sort(),
+    [
+      'base hid former-scope',
+      'base stays scope',
+      'base target referred',
+      'other moved former-scope',
+      'other receiver former-scope',
+    ],
+  );
   assert.match(String(limits), /other environments, which could not be listed: there is no log/u);
 });
 
@@ -109,7 +112,7 @@ test("the secrets of a minion's tasks are found without a query for each task", 
     { store, bus, call: startCall(60_000) },
     { ...WEB, collections: [] },
   );
-  assert.deepEqual(findings.map(({ pillar, why }) => `${pillar.name} ${why}`).sort(), [
+  assert.deepEqual(findings.map(({ pillar, reasons }) => `${pillar.name} ${reasons}`).sort(), [
     'k0 scope',
     'k1 former-scope',
     'k99 scope',

@@ -38,7 +38,7 @@ type Store = Pick<
   | 'listPillars'
   | 'listTasks'
   | 'readScopePage'
-  | 'keepOutlined'
+  | 'filterEverOutlined'
   | 'getPillar'
   | 'listVersions'
   | 'listOutlines'
@@ -77,18 +77,18 @@ export async function findMinionExposure(
   for (const { master, id, states } of histories) {
     const masterStates = await store.readStates('masters', master);
     for (const { record, span } of findOverlappingStates(states)) {
-      for (const collection of record.collections) await tree.climb(collection, span);
+      for (const collection of record.collections) await tree.addWithAncestors(collection, span);
       for (const masterState of findOverlappingStates(masterStates, span))
         for (const env of masterState.record.envs) markReached(envs, env, masterState.span);
     }
     envs.set(minionEnv(id, master), isRegistered(states));
   }
   for (const collection of query.collections) {
-    if ((await tree.statesOf(collection)).length === 0)
+    if ((await tree.readStates(collection)).length === 0)
       throw new ColonnadeError('unprocessable', `collections: there is no collection ${collection}`, {
         field: 'collections',
       });
-    await tree.climb(collection, ALL_PAST_TICKS);
+    await tree.addWithAncestors(collection, ALL_PAST_TICKS);
   }
   if (isUnknown) for (const env of masters.flatMap(({ record }) => record.envs)) envs.set(env, false);
   const exists = histories.some(({ states }) => isRegistered(states));
@@ -107,7 +107,8 @@ export async function findMinionExposure(
     const env = parseEnv(name);
     if (env.kind === 'task') markReached(tasks, env.taskId, ALL_PAST_TICKS);
     else if (env.kind !== 'collection') markReached(envs, name, ALL_PAST_TICKS);
-    else if (!tree.reached.has(env.collectionId)) await tree.climb(env.collectionId, ALL_PAST_TICKS);
+    else if (!tree.reached.has(env.collectionId))
+      await tree.addWithAncestors(env.collectionId, ALL_PAST_TICKS);
   }
 
   const scopes: [PillarFilter, boolean][] = [];
@@ -124,7 +125,7 @@ export async function findMinionExposure(
   const pillarenvs = new Set(envs.keys());
   for (const id of tree.reached.keys()) {
     pillarenvs.add(collectionEnv(id));
-    for (const { record } of await tree.statesOf(id)) pillarenvs.add(collectionEnv(id, record.owner));
+    for (const { record } of await tree.readStates(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
   const past = await readPastVersions(
     store,
@@ -132,13 +133,16 @@ export async function findMinionExposure(
     new Set(Array.from(filterDelivered(pillars).keys(), ({ pid }) => pid)),
   );
   const everDelivered = filterDelivered(
-    new Map([...pillars, ...Array.from(past.stood.keys(), (version) => [version, 'former-scope'] as const)]),
+    new Map([
+      ...pillars,
+      ...Array.from(past.fieldIdsByVersion.keys(), (version) => [version, 'former-scope'] as const),
+    ]),
   );
   const exposed = withPreviouslyDelivered(pillars, everDelivered, past);
   const moved = await createMovedFieldFinder(store)(findRemovedFields(everDelivered, past));
   const findings = [
     ...[...exposed.values()].flatMap(([pillar, reason]) =>
-      listPillarSecrets(pillar).map((secret) => ({ pillar, secret, why: [reason] })),
+      listPillarSecrets(pillar).map((secret) => ({ pillar, secret, reasons: [reason] })),
     ),
     ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
   ];
@@ -199,7 +203,7 @@ function withPreviouslyDelivered(
 ): Map<string, [PillarRecord, ExposureReason]> {
   const byPid = new Map([...filterDelivered(current)].map((entry) => [entry[0].pid, entry]));
   for (const [version, reason] of everDelivered) {
-    const pillar = past.now.has(version.pid) ? past.now.get(version.pid) : version;
+    const pillar = past.currentByPid.has(version.pid) ? past.currentByPid.get(version.pid) : version;
     if (pillar === undefined || byPid.has(pillar.pid)) continue;
     byPid.set(pillar.pid, [pillar, reason === 'referred' ? reason : 'former-scope']);
   }
@@ -209,12 +213,12 @@ function withPreviouslyDelivered(
 /** Returns the fields that the scopes once delivered, and that have since left their pillars. */
 function findRemovedFields(
   everDelivered: DeliveredPillars,
-  { now, stood }: PastVersions,
+  { currentByPid, fieldIdsByVersion }: PastVersions,
 ): Map<string, ExposureReason[]> {
   const removedFields = new Map<string, ExposureReason[]>();
-  for (const version of [...everDelivered.keys()].filter(({ pid }) => now.has(pid))) {
-    const removedIds = new Set(stood.get(version)).difference(
-      new Set(listSecretFieldIds(now.get(version.pid))),
+  for (const version of [...everDelivered.keys()].filter(({ pid }) => currentByPid.has(pid))) {
+    const removedIds = new Set(fieldIdsByVersion.get(version)).difference(
+      new Set(listSecretFieldIds(currentByPid.get(version.pid))),
     );
     for (const id of removedIds) removedFields.set(id, ['former-scope']);
   }
@@ -269,7 +273,7 @@ function createAncestorCollector(store: Store) {
     for (const { record, span } of findOverlappingStates(await readStates(id), within))
       if (record.parentId !== undefined) await addWithAncestors(record.parentId, span);
   };
-  return { reached, gaps, statesOf: readStates, climb: addWithAncestors };
+  return { reached, gaps, readStates, addWithAncestors };
 }
 
 /** Drops hidden pillars that no visible pillar refers to. Per-minion generated values are kept. */

@@ -17,7 +17,7 @@ const buildContent = (keys: string) => {
     : { value: joinOutline({ $enc: { kid: 'k', ct_b64: 'x' } }, { value, hidden: false }), isSecret: true };
 };
 const formatFindings = (findings: readonly ExposureFinding[]) =>
-  findings.map(({ pillar, secret, why }) => `${pillar.name}:${secret.field} ${why}`).sort();
+  findings.map(({ pillar, secret, reasons }) => `${pillar.name}:${secret.field} ${reasons}`).sort();
 
 test('a field that moves to another pillar stays listed, whatever becomes of its first pillar', async () => {
   await using dir = await tempDir('exposure');

@@ -19,26 +19,26 @@ import { formatUserCursor, parseUserCursor, USER_SEARCH_STAGES, type UserCursor 
 
 type Deps = {
   store: ProposalStore &
-    Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'keepOutlined'>;
+    Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'filterEverOutlined'>;
   bus: Pick<Bus, 'request'>;
   call: CallContext;
 };
 type AuditSearch = Parameters<typeof searchAudit>[1];
 type AuditPage = Awaited<ReturnType<typeof searchAudit>>;
 
-/** One request's share of the search. The stages add to `found`, and move `place` forward. */
+/** One request's share of the search. The stages add to `found`, and move `position` forward. */
 type Search = Deps & {
   user: string;
   tokens: readonly ApiTokenRecord[];
   /** The user's own names, and those on the tokens that they created. */
   names: Set<string>;
-  offered?: SecretOffers;
+  offers?: SecretOffers;
   findMoved: MovedFieldFinder;
-  place: UserCursor;
-  found: Omit<ExposureResults, 'next'>;
+  position: UserCursor;
+  results: Omit<ExposureResults, 'next'>;
 };
 
-/** Reads one step, starting at `place.after`, and returns where its stage continues. */
+/** Reads one step, starting at `position.after`, and returns where its stage continues. */
 type Stage = (search: Search) => Promise<string | undefined>;
 
 const TARGETS = ['root', 'collection', 'minion', 'task', 'task_tpl'] as const;
@@ -69,15 +69,15 @@ export async function findUserExposure(
 ): Promise<ExposureResults> {
   const reservedMs = remainingMs(deps.call) / 2;
   const position = parseUserCursor(cursor);
-  const results: Search['found'] = { findings: [], limits: [] };
+  const results: Search['results'] = { findings: [], limits: [] };
   const search = {
     ...deps,
     user,
     tokens: await deps.store.listTokens(),
     names: new Set<string>(),
     findMoved: createMovedFieldFinder(deps.store),
-    place: position,
-    found: results,
+    position,
+    results,
   };
   for (const name of [user, ...position.carried]) addAliases(search, name);
   const buildPage = (next: string | undefined) => ({
@@ -98,16 +98,16 @@ export async function findUserExposure(
   return buildPage(formatUserCursor(position));
 }
 
-function addAliases({ tokens, names, place }: Search, name: string): void {
+function addAliases({ tokens, names, position }: Search, name: string): void {
   const person = findPersonCredentials(name, tokens);
   const credentials = [...person.signIns, ...person.apiTokens];
   for (const alias of [name, ...person.names, ...credentials.map(({ sub }) => sub)]) names.add(alias);
-  place.isKnown ||= credentials.length > 0;
+  position.isKnown ||= credentials.length > 0;
 }
 
 /** Finds the tokens that the user created and that have since been deleted. */
 async function readCreatedTokens(search: Search): Promise<string | undefined> {
-  const { user, tokens, names, place, found } = search;
+  const { user, tokens, names, position, results } = search;
   const page = await readAudit(search, {
     resource: 'tokens',
     verb: 'create',
@@ -116,17 +116,17 @@ async function readCreatedTokens(search: Search): Promise<string | undefined> {
   });
   for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
-    place.isKnown ||= name === user || creator === user;
+    position.isKnown ||= name === user || creator === user;
     if (!names.has(creator) || (name !== undefined && names.has(name))) continue;
     if (name === undefined)
-      found.limits.push(`${creator} created the token ${uid}, whose name is no longer known.`);
-    else if (Buffer.byteLength(JSON.stringify([...place.carried, name])) > MAX_CARRIED_BYTES)
-      found.limits.push(
+      results.limits.push(`${creator} created the token ${uid}, whose name is no longer known.`);
+    else if (Buffer.byteLength(JSON.stringify([...position.carried, name])) > MAX_CARRIED_BYTES)
+      results.limits.push(
         `${creator} created a token for ${name}, which is not included: run exposure for that user too.`,
       );
     else {
-      place.carried.push(name);
-      place.hasGrown = true;
+      position.carried.push(name);
+      position.hasGrown = true;
       addAliases(search, name);
     }
   }
@@ -134,7 +134,7 @@ async function readCreatedTokens(search: Search): Promise<string | undefined> {
 }
 
 async function readReveals(search: Search): Promise<string | undefined> {
-  const { user, names, found } = search;
+  const { user, names, results } = search;
   const page = await readAudit(search, {
     resource: 'pillars/reveal',
     with_revealed: true,
@@ -143,9 +143,9 @@ async function readReveals(search: Search): Promise<string | undefined> {
   if (page === undefined) return undefined;
   const reveals = page.items.filter((entry) => entry.status === 200 && names.has(entry.user));
   for (const [pid, entries] of Map.groupBy(reveals, ({ uid }) => uid))
-    found.findings.push(...(await traceReveals(search, pid, names, entries)));
+    results.findings.push(...(await traceReveals(search, pid, names, entries)));
   if (page.next === undefined)
-    found.limits.push(`The audit log goes back to ${page.oldest ?? 'the start of its oldest file'}.`);
+    results.limits.push(`The audit log goes back to ${page.oldest ?? 'the start of its oldest file'}.`);
   return page.next;
 }
 
@@ -164,31 +164,31 @@ async function readUnseals(search: Search): Promise<string | undefined> {
 }
 
 async function readHistories(search: Search): Promise<string | undefined> {
-  const { store, names, place, found } = search;
+  const { store, names, position, results } = search;
   const { rows, next } = await store.listPillars(
     { tgtTypes: TARGETS },
-    { after: place.after, limit: STEP_SIZE },
+    { after: position.after, limit: STEP_SIZE },
   );
-  const outlined = new Set(await store.keepOutlined(rows.map(({ pid }) => pid)));
+  const outlined = new Set(await store.filterEverOutlined(rows.map(({ pid }) => pid)));
   for (const pillar of rows) {
     const hasPast = couldHaveLostFields(pillar) && pillar.updatedAtMs !== pillar.createdAtMs;
     // A history without secret fields can only show that the user exists.
-    const needsHistory = hasPast && (outlined.has(pillar.pid) || !place.isKnown);
+    const needsHistory = hasPast && (outlined.has(pillar.pid) || !position.isKnown);
     const versions = pillar.isSecret || needsHistory ? await store.listVersions(pillar.pid) : [];
-    place.isKnown ||= [pillar, ...versions].some(
+    position.isKnown ||= [pillar, ...versions].some(
       (version) => names.has(version.updatedBy) || names.has(version.createdBy),
     );
     await tracePillar(search, versions);
     if (pillar.isSecret && versions[0]?.op !== 'create')
-      found.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
+      results.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
   return next;
 }
 
 async function readDeleted(search: Search): Promise<string | undefined> {
-  const { store, place } = search;
-  const { rows, next } = await store.listDeleted({}, { after: place.after, limit: STEP_SIZE });
-  const pids = await store.keepOutlined(rows.filter(couldHaveLostFields).map(({ pid }) => pid));
+  const { store, position } = search;
+  const { rows, next } = await store.listDeleted({}, { after: position.after, limit: STEP_SIZE });
+  const pids = await store.filterEverOutlined(rows.filter(couldHaveLostFields).map(({ pid }) => pid));
   for (const pid of pids.toSorted()) await tracePillar(search, await store.listVersions(pid));
   return next;
 }
@@ -204,34 +204,35 @@ async function tracePillar(
   versions: readonly PillarVersion[],
   reveals: readonly Reveal[] = [],
 ) {
-  const { store, names, findMoved, found } = search;
-  search.offered ??= await readSecretOffers(store, names);
-  found.findings.push(...findSecretsKnownToUser(versions, names, reveals, search.offered));
-  found.findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals, search.offered))));
+  const { store, names, findMoved, results } = search;
+  search.offers ??= await readSecretOffers(store, names);
+  results.findings.push(...findSecretsKnownToUser(versions, names, reveals, search.offers));
+  results.findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals, search.offers))));
 }
 
-async function readProposals({ store, user, names, place, found }: Search): Promise<undefined> {
+async function readProposals({ store, user, names, position, results }: Search): Promise<undefined> {
   const openProposals = await readOpenProposals(store);
   for (const proposal of openProposals)
-    found.findings.push(...(await findUnsealedInProposal(store, proposal)));
+    results.findings.push(...(await findUnsealedInProposal(store, proposal)));
   const ownProposals = openProposals.filter(({ author }) => author.tokens.some(({ sub }) => names.has(sub)));
-  for (const proposal of ownProposals) found.findings.push(...(await traceProposal(store, proposal, names)));
-  place.isKnown ||= ownProposals.length > 0;
+  for (const proposal of ownProposals)
+    results.findings.push(...(await traceProposal(store, proposal, names)));
+  position.isKnown ||= ownProposals.length > 0;
   if (ownProposals.length > 0)
-    found.limits.push(
+    results.limits.push(
       `These proposals by the user are still open: ${formatNames(ownProposals.map(({ id }) => id))}.`,
     );
   const otherNames = [...names].filter((name) => name !== user);
   if (otherNames.length > 0)
-    found.limits.push(
+    results.limits.push(
       `The list includes the user's other names and the tokens they created: ${formatNames(otherNames)}.`,
     );
 }
 
 /** A misspelled name must not look like a user who knows nothing. */
 async function warnIfUnknown(search: Search): Promise<string | undefined> {
-  const { user, tokens, place, found } = search;
-  if (place.isKnown) return undefined;
+  const { user, tokens, position, results } = search;
+  if (position.isKnown) return undefined;
   const page = await readAudit(search, { user, limit: 1 });
   if (page?.items.length) return undefined;
   if (page?.next !== undefined) return page.next;
@@ -240,22 +241,22 @@ async function warnIfUnknown(search: Search): Promise<string | undefined> {
     similar === undefined ? 'Check the name with "colonnade token list"' : `Did you mean ${similar}?`;
   const unsearched = page === undefined ? ' (the audit log cannot be searched)' : '';
   const reason = `no token, pillar, proposal or audit record names the user ${user}${unsearched}`;
-  found.limits.push(`Warning: ${reason}. ${advice}`);
+  results.limits.push(`Warning: ${reason}. ${advice}`);
   return undefined;
 }
 
 /** Returns undefined if there is no log to search. Other failures may be temporary, and must not shorten the list. */
 async function readAudit(
-  { bus, call, place: { after }, found }: Search,
+  { bus, call, position: { after }, results }: Search,
   filter: Partial<AuditSearch>,
 ): Promise<AuditPage | undefined> {
   try {
     const page = await searchAudit(bus, { limit: STEP_SIZE, ...filter, ...(after && { after }) }, call);
-    found.limits.push(...describeAuditGaps(page));
+    results.limits.push(...describeAuditGaps(page));
     return page;
   } catch (error) {
     if (!(error instanceof ColonnadeError && ['conflict', 'not_found'].includes(error.code))) throw error;
-    found.limits.push(`Revealed secrets could not be listed: ${error.message}.`);
+    results.limits.push(`Revealed secrets could not be listed: ${error.message}.`);
     return undefined;
   }
 }

@@ -3,16 +3,16 @@ import { readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord, PillarVersion, VersionMetadata } from '@colonnade/estate-store';
 import { listSecretFieldIds } from './secrets.ts';
 
-type Store = Pick<EstateStore, 'readScopePage' | 'keepOutlined' | 'listVersions' | 'getPillar'>;
+type Store = Pick<EstateStore, 'readScopePage' | 'filterEverOutlined' | 'listVersions' | 'getPillar'>;
 
 export type PastVersions = {
   /**
    * The versions that were in the scopes, with the IDs of their secret fields. Versions of a pillar that are delivered
    * in the same way share one entry.
    */
-  stood: Map<PillarRecord, Set<string>>;
+  fieldIdsByVersion: Map<PillarRecord, Set<string>>;
   /** The current state of those pillars by pid, or undefined if deleted. */
-  now: Map<string, PillarRecord | undefined>;
+  currentByPid: Map<string, PillarRecord | undefined>;
 };
 
 const PAGE_SIZE = 250;
@@ -27,14 +27,14 @@ export async function readPastVersions(
   pillarenvs: ReadonlySet<string>,
   deliveredPids: ReadonlySet<string>,
 ): Promise<PastVersions> {
-  const past: PastVersions = { stood: new Map(), now: new Map() };
+  const past: PastVersions = { fieldIdsByVersion: new Map(), currentByPid: new Map() };
   for await (const marks of readChanged(store, pillarenvs)) {
-    const outlined = new Set(await store.keepOutlined(marks.map(({ pid }) => pid)));
+    const outlined = new Set(await store.filterEverOutlined(marks.map(({ pid }) => pid)));
     for (const { pid, op, isSecret } of marks) {
       const isWithdrawn = isSecret && op !== 'delete' && !deliveredPids.has(pid);
-      if (past.now.has(pid) || !(isWithdrawn || outlined.has(pid))) continue;
+      if (past.currentByPid.has(pid) || !(isWithdrawn || outlined.has(pid))) continue;
       await addVersions(past, readVersions(store, pid), pillarenvs);
-      past.now.set(pid, await store.getPillar(pid));
+      past.currentByPid.set(pid, await store.getPillar(pid));
     }
   }
   return past;
@@ -63,7 +63,7 @@ async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVe
 }
 
 async function addVersions(
-  { stood }: PastVersions,
+  { fieldIdsByVersion }: PastVersions,
   versions: AsyncIterable<PillarVersion>,
   pillarenvs: ReadonlySet<string>,
 ): Promise<void> {
@@ -73,7 +73,7 @@ async function addVersions(
     const { hidden, generated, refersTo = [] } = readOutline(version.value) ?? {};
     const key = JSON.stringify([version.name, hidden, generated, ...refersTo]);
     const ids = idsByKey.get(key) ?? new Set();
-    if (!idsByKey.has(key)) stood.set(version, ids);
+    if (!idsByKey.has(key)) fieldIdsByVersion.set(version, ids);
     idsByKey.set(key, ids);
     for (const id of listSecretFieldIds(version)) ids.add(id);
   }

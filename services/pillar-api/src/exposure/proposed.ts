@@ -17,7 +17,7 @@ import {
 
 export type ProposalStore = Pick<
   EstateStore,
-  'listVersions' | 'listProposals' | 'getProposal' | 'getProposed'
+  'listVersions' | 'listProposals' | 'getProposal' | 'getProposalContent'
 >;
 
 type RevealEntry = AuditEntry & { revealed?: Omit<Reveal, 'atMs'> | undefined };
@@ -78,7 +78,7 @@ export async function findUnsealedInProposal(
         secret.ids.length === 0
           ? !isWholeSecret(after)
           : secret.ids.some((fieldId) => unsealed.includes(fieldId));
-      if (isShown) findings.push({ pillar, secret, why: ['was-plain'] });
+      if (isShown) findings.push({ pillar, secret, reasons: ['was-plain'] });
     }
   }
   return findings;
@@ -86,7 +86,7 @@ export async function findUnsealedInProposal(
 
 /** Yields each version that an open proposal would write, with the history of its pillar. */
 async function* readWrites(store: ProposalStore, id: string, onlyPid?: string) {
-  const content = await store.getProposed(id);
+  const content = await store.getProposalContent(id);
   for (const mutation of content === undefined ? [] : parseProposedWrite(content).mutations) {
     const pid = mutation.kind === 'pillar.create' ? mutation.record.pid : getExistingPid(mutation);
     if (pid === undefined || pid !== (onlyPid ?? pid)) continue;
@@ -141,5 +141,5 @@ export async function traceReveals(
   }
   findings.push(...findSecretsKnownToUser(versions, names, reveals));
   findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals))));
-  return findings.filter(({ why }) => why.includes('revealed'));
+  return findings.filter(({ reasons }) => reasons.includes('revealed'));
 }

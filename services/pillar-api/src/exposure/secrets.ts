@@ -29,7 +29,7 @@ export type PillarSecret = {
 export type ExposureFinding = {
   pillar: PillarRecord;
   secret: PillarSecret;
-  why: readonly ExposureReason[];
+  reasons: readonly ExposureReason[];
   proposal?: string;
 };
 
@@ -76,7 +76,7 @@ export function mergeFindings(findings: readonly ExposureFinding[]): ExposureFin
   );
   return [...groups.values()].map((group) => ({
     ...(group[0] as ExposureFinding),
-    why: [...new Set(group.flatMap(({ why }) => why))],
+    reasons: [...new Set(group.flatMap(({ reasons }) => reasons))],
   }));
 }
 
@@ -88,13 +88,23 @@ export async function viewFindings(
   const isPerMinion = ({ pillar }: ExposureFinding) => readOutline(pillar.value)?.generated === true;
   const recipes = findings.some(isPerMinion) ? await readRecipes(store) : undefined;
   return findings.map((finding) => {
-    const { pillar, secret, why, proposal } = finding;
+    const { pillar, secret, reasons, proposal } = finding;
     const { pid, tgtType: tgt_type, tgtId: tgt_id, pillarenv, name } = pillar;
     const args = isPerMinion(finding)
       ? buildMinionRotateCommand(pillar, recipes?.get(name))
       : buildReplaceCommand(secret.isGenerated, toPillarArgs(pillar), secret.field);
     const command = proposal ? `colonnade proposal close ${proposal}` : formatShellCommand(args);
-    return { pid, tgt_type, tgt_id, pillarenv, name, field: secret.field, why: [...why], command, proposal };
+    return {
+      pid,
+      tgt_type,
+      tgt_id,
+      pillarenv,
+      name,
+      field: secret.field,
+      why: [...reasons],
+      command,
+      proposal,
+    };
   });
 }
 

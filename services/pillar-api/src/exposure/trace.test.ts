@@ -118,7 +118,11 @@ const CASES: Record<string, [Partial<PillarVersion>[], string, Reveal?]> = {
 test('follows each plaintext through the history to find what a user may know', () => {
   for (const [name, [drafts, expected, reveal]] of Object.entries(CASES)) {
     const findings = findSecretsKnownToUser(buildVersions(drafts), new Set(['ada']), reveal ? [reveal] : []);
-    assert.equal(findings.map(({ secret, why }) => `${secret.field} ${why}`).join(';'), expected, name);
+    assert.equal(
+      findings.map(({ secret, reasons }) => `${secret.field} ${reasons}`).join(';'),
+      expected,
+      name,
+    );
   }
 });
 
@@ -135,7 +139,7 @@ test('a proposed secret is known to its supplier, and not to the person who appl
     const id = listSealedIds(versions[0])[0]?.id ?? '';
     const listReasons = (name: string, isOwn: boolean, atMs: number) =>
       findSecretsKnownToUser(versions, new Set([name]), [], new Map([[id, { isOwn, atMs }]])).flatMap(
-        ({ why }) => why,
+        ({ reasons }) => reasons,
       );
     assert.deepEqual(listReasons('lead', true, 500), ['wrote']);
     assert.deepEqual(listReasons('ada', false, 500), []);

@@ -41,12 +41,12 @@ export function findSecretsKnownToUser(
 ): ExposureFinding[] {
   const pillar = versions.at(-1);
   if (pillar === undefined || pillar.op === 'delete') return [];
-  const { fields, whole } = traceVersions(versions, names, reveals, offers);
+  const { fields, wholeReasons } = traceVersions(versions, names, reveals, offers);
   const getReasons = ({ ids }: PillarSecret) =>
-    ids.length === 0 ? whole : new Set(ids.flatMap((id) => [...(fields.get(id) ?? [])]));
+    ids.length === 0 ? wholeReasons : new Set(ids.flatMap((id) => [...(fields.get(id) ?? [])]));
   return listPillarSecrets(pillar)
-    .map((secret) => ({ pillar, secret, why: [...getReasons(secret)] }))
-    .filter(({ why }) => why.length > 0);
+    .map((secret) => ({ pillar, secret, reasons: [...getReasons(secret)] }))
+    .filter(({ reasons }) => reasons.length > 0);
 }
 
 /** Like `findSecretsKnownToUser`, but for the fields that the pillar no longer has. The result is keyed by their IDs. */
@@ -71,7 +71,7 @@ function traceVersions(
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
   offers: SecretOffers,
-): { fields: Map<string, Reasons>; whole: Reasons } {
+): { fields: Map<string, Reasons>; wholeReasons: Reasons } {
   const byVersion = Map.groupBy(reveals, (reveal) => findRevealedVersion(versions, reveal));
   const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
   const fields = new Map<string, Reasons>();
@@ -125,7 +125,7 @@ function traceVersions(
       }
     }
   }
-  return { fields, whole: wholeReasons };
+  return { fields, wholeReasons };
 }
 
 /** Returns the IDs of the secret fields that this version replaces with plain values. */

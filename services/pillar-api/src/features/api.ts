@@ -29,12 +29,12 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
 }
 
 function listBusRoutes(
-  { config, store, bus, kms, keys, auditor, events }: BaseContext,
+  { config, store, bus, kms, keys, auditor, telemetry }: BaseContext,
   { estate, lifecycle }: EstateFeature,
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
-  const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
+  const register = registerMinionRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateRoute({ estate, kms, keys, auditor });
   return [register, generate, listTouchedRoute(store), createTotalsRoute(store), ...reportRoutes(store, bus)];
 }

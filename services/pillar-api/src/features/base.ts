@@ -40,7 +40,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const dateGuard = stack.use(await startDateGuard(createStoreDateMemory(store), logger));
   stack.use(registerNeededFiles(() => (store.file ? [store.file] : [])));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
-  const bootstrap = { store, file: config.bootstrapTokenFile, events: telemetry };
+  const bootstrap = { store, file: config.bootstrapTokenFile, telemetry };
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
   stack.use(
@@ -50,7 +50,9 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
       [config.storeCertificateKeyFile, checkKeyPair],
     ]),
   );
-  const { auditor, watch } = stack.use(openAuditor({ bus, service: SERVICE.name, config, logger, metrics }));
+  const { auditor, auditTelemetry } = stack.use(
+    openAuditor({ bus, service: SERVICE.name, config, logger, metrics }),
+  );
   const kms = createKms(bus);
   const health = createHealth();
   health.addCheck('store', () => store.ping());
@@ -58,7 +60,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const jobs = createJobList(metrics);
   jobs.add(
     identityJobs({
-      events: telemetry,
+      telemetry,
       registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
       recordRetired: () => auditRetiredTokens(auditor, retired),
     }),
@@ -68,11 +70,11 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     config,
     logger,
     metrics,
-    events: telemetry,
+    telemetry,
     store,
     bus,
     auditor,
-    watch,
+    watch: auditTelemetry,
     kms,
     health,
     jobs,
@@ -127,7 +129,7 @@ function watchFitness({ stack, config, logger, store, bus, health }: FitnessDeps
   // Without NATS, a process cannot hear of a fit sibling, but it has no use for a lease either.
   const jobStore = declineLeases(
     store,
-    () => fitness.standsDown() || (fitness.isUnfit() && !bus.isConnected()),
+    () => fitness.isStandingDown() || (fitness.isUnfit() && !bus.isConnected()),
   );
-  return { fitness, jobStore, onBus: busState };
+  return { fitness, jobStore, busState };
 }

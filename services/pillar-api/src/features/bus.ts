@@ -6,17 +6,20 @@ import { type BaseContext, SERVICE } from './base.ts';
 
 /** Answers the other services. Without `api`, the process only answers pings and reports its vitals. */
 export async function serveBus(base: BaseContext, api: ApiFeature | undefined): Promise<void> {
-  const { stack, config, store, bus, events, health, fitness, signInSetup, onBus } = base;
+  const { stack, config, store, bus, telemetry, health, fitness, signInSetup, busState } = base;
   const readOwnVitals = withIssuerVitals(
     signInSetup.signInSettings,
     withReadiness(
       health,
-      createOwnVitalsReader(config, store, events.countRequests, () => api?.generator.lastPass()),
+      createOwnVitalsReader(config, store, telemetry.countRequests, () => api?.generator.getLastPass()),
     ),
-    signInSetup.issuerFaults,
+    signInSetup.issuerFailures,
   );
   const readVitals = async () => ({ ...(await readOwnVitals()), ...base.dateGuard.vitals() });
-  onBus.served = stack.use(
-    await bus.serve({ ...SERVICE, readVitals, fitness, onHandled: events.busHandled }, api?.busRoutes ?? []),
+  busState.served = stack.use(
+    await bus.serve(
+      { ...SERVICE, readVitals, fitness, onHandled: telemetry.busRequestHandled },
+      api?.busRoutes ?? [],
+    ),
   );
 }

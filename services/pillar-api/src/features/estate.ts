@@ -22,13 +22,13 @@ export type EstateFeature = ReturnType<typeof addEstateFeature>;
 
 /** Adds the pipeline that writes the estate, and the jobs that follow each write. */
 export function addEstateFeature(base: BaseContext) {
-  const { stack, config, store, jobStore, bus, kms, auditor, events, jobs, signInSetup, oidc } = base;
+  const { stack, config, store, jobStore, bus, kms, auditor, telemetry, jobs, signInSetup, oidc } = base;
   base.health.addCheck('outbox', () => checkOutbox(store, config.outboxMaxAgeMs));
   const schemas = stack.use(createSchemaEngine());
-  const relay = createOutboxRelay({ store, bus, events, lease: defineLeases(jobStore, config).relay });
+  const relay = createOutboxRelay({ store, bus, telemetry, lease: defineLeases(jobStore, config).relay });
   // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.
   const nowMs = base.dateGuard.earliestNowMs;
-  const taskStates = createTaskStates({ store, bus, nowMs, onFault: events.taskStatesFailed });
+  const taskStates = createTaskStates({ store, bus, nowMs, onError: telemetry.taskStatesFailed });
   const changes = createChangeStreams(store);
   const references = createReferenceCache(store);
   const lifecycle = createMinionLifecycle(store, bus, config.deletionHooks);
@@ -45,16 +45,16 @@ export function addEstateFeature(base: BaseContext) {
     checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>
       describeWrite(
-        { store, references, logFailure: (error) => events.jobFailed('countMinions', error) },
+        { store, references, logFailure: (error) => telemetry.jobFailed('countMinions', error) },
         change,
         outcome,
       ),
     maxMutations: maxBytes / LIMITS.importChangeBytes,
-    onUnsettled: (): void => memberships.ask(),
-    onChecksFailed: (error) => events.jobFailed('checkEmergency', error),
+    onReconcileFailed: (): void => memberships.requestFullCheck(),
+    onChecksFailed: (error) => telemetry.jobFailed('checkEmergency', error),
     onWritten(mutations, isBulk): void {
-      if (isBulk) generator.ask();
-      generator.notice(mutations);
+      if (isBulk) generator.requestFullPass();
+      generator.onMutations(mutations);
       jobs.wake('generateValues');
       jobs.wake('relayOutbox');
       // Wake this job only for task changes, because each round ends with a heartbeat that is synced to disk.
@@ -62,9 +62,9 @@ export function addEstateFeature(base: BaseContext) {
       jobs.wake('streamChanges');
     },
   });
-  const memberships = createMembershipRepair(estate, events.membershipsSettled);
+  const memberships = createMembershipRepair(estate, telemetry.membershipsRepaired);
   const generator = createValueGenerator(store, { estate, kms, auditor }, base.dateGuard);
-  const identities = createTaskIdentities({ store, kms, taskStates, events });
+  const identities = createTaskIdentities({ store, kms, taskStates, telemetry });
   const feature = { estate, schemas, references, lifecycle, changes, generator, identities };
   jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));
   return feature;

@@ -13,19 +13,19 @@ export function addEventsFeature(base: BaseContext) {
   const { stack, config, jobStore, bus, jobs } = base;
   // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
   const eventSchemas = stack.use(
-    createSchemaEngine({ maxWaiting: 2048, maxWaitingOfOne: 512, batchSize: 64 }),
+    createSchemaEngine({ maxWaiting: 2048, maxWaitingPerCaller: 512, batchSize: 64 }),
   );
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
   const capacity: StreamCapacity = createStreamCapacity({
     bus,
-    readInboxes: (streamEnds) => subscriptions.readReaders(streamEnds),
+    readInboxes: (streamEnds) => subscriptions.readInboxReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const deps = { room: capacity, eventSchemas, eventRates, pace: createEventPacer() };
+  const deps = { streamCapacity: capacity, eventSchemas, eventRates, pace: createEventPacer() };
   const subscriptions = stack.use(createSubscriptions(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
-  jobs.add(eventJobs({ ...base, room: capacity, store: jobStore, subscriptions, wakeDelivery }));
+  jobs.add(eventJobs({ ...base, streamCapacity: capacity, store: jobStore, subscriptions, wakeDelivery }));
   return {
     ...deps,
     subscriptions,

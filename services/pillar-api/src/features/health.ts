@@ -13,8 +13,8 @@ export function addHealthFeature(
   { references, generator }: EstateFeature,
   { subscriptions }: EventsFeature,
 ) {
-  const { config, store, bus, events, jobs, signInSetup, onBus } = base;
-  const evidence = watchEvidence({ store, bus, isRefused: () => onBus.served?.isRefused() ?? false });
+  const { config, store, bus, telemetry, jobs, signInSetup, busState } = base;
+  const evidence = watchEvidence({ store, bus, isRefused: () => busState.served?.isRefused() ?? false });
   const examine = createHealthExaminer({
     evidence,
     findEmergencies: createEmergencyCheck(store),
@@ -28,7 +28,7 @@ export function addHealthFeature(
     bus,
     subscriptions,
     config,
-    events,
+    telemetry,
     generator,
   });
   jobs.add(healthJobs({ ...base, examine, evidence }));

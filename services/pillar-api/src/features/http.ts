@@ -17,13 +17,13 @@ import { type BaseContext, SERVICE } from './base.ts';
 import type { EventsFeature } from './events.ts';
 
 /** Adds the limit on denied requests, and the job that records those beyond it. */
-export function addDenialLimit({ stack, config, auditor, events, jobs }: BaseContext): DenialLimit {
+export function addDenialLimit({ stack, config, auditor, telemetry, jobs }: BaseContext): DenialLimit {
   const denials = stack.use(
     createDenialLimit({
       perMinute: config.denialsPerMinute,
       report: (summary) =>
         recordSuppressedDenials(auditor, SERVICE.name, summary).catch((error) =>
-          events.suppressedUnrecorded({ total: summary.total, error }),
+          telemetry.suppressionAuditFailed({ total: summary.total, error }),
         ),
     }),
   );
@@ -31,10 +31,13 @@ export function addDenialLimit({ stack, config, auditor, events, jobs }: BaseCon
   return denials;
 }
 
-type HttpFeatures = { events: EventsFeature; api: ApiFeature | undefined; denials: DenialLimit };
+type HttpFeatures = { eventsFeature: EventsFeature; api: ApiFeature | undefined; denials: DenialLimit };
 
 /** @returns the URL that the server listens on */
-export async function serveHttp(base: BaseContext, { events, api, denials }: HttpFeatures): Promise<string> {
+export async function serveHttp(
+  base: BaseContext,
+  { eventsFeature, api, denials }: HttpFeatures,
+): Promise<string> {
   const { stack, config, store, kms, keys, oidc, rates, auditor, watch, health, metrics, isRetired } = base;
   const audit = stack.use(createApiAuditPlugin({ auditor, watch, mode: config.auditMode, store }));
   const publicUrl = base.signInSetup.signInSettings?.url;
@@ -43,22 +46,22 @@ export async function serveHttp(base: BaseContext, { events, api, denials }: Htt
       store,
       oidc,
       workloads: createWorkloadAuthenticator(store, keys),
-      noteUse: createTokenUseRecorder(store),
+      recordUse: createTokenUseRecorder(store),
       isBootstrapRetired: isRetired,
     },
     publicUrl,
     rates,
-    routes: api?.routes ?? publishAndPullRoutes({ ...base, ...events, estate: { store } }),
+    routes: api?.routes ?? publishAndPullRoutes({ ...base, ...eventsFeature, estate: { store } }),
     isForEvents: api === undefined,
     opsRoutes: [...createOpsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
     metricsAnonymous: config.metricsAnonymous,
     denials,
     audit,
     trustedProxies: config.trustedProxies,
-    events: base.events,
+    telemetry: base.telemetry,
     requestBudgetMs: config.requestBudgetMs,
   });
-  registerRefusalCounter(app, base.events);
+  registerRefusalCounter(app, base.telemetry);
   if (api !== undefined) {
     serveConsole(app, config);
     registerCookieRoutes(app, { estate: api.estate, kms }, publicUrl);
@@ -66,7 +69,7 @@ export async function serveHttp(base: BaseContext, { events, api, denials }: Htt
   stack.defer(() => app.close());
   // Closing the app waits for open responses, so change streams and requests to the exchange must end first.
   stack.use(api?.changes);
-  stack.defer(events.stop);
+  stack.defer(eventsFeature.stop);
   const url = await app.listen({ host: config.httpHost, port: config.httpPort });
   stack.defer(() => health.setDraining());
   return url;

@@ -7,7 +7,7 @@ import type { EstateFeature } from './estate.ts';
 
 /** Adds the jobs that trim the history, rewrap secrets and remove expired records. */
 export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeature) {
-  const { config, store, jobStore, kms, auditor, events, jobs } = base;
+  const { config, store, jobStore, kms, auditor, telemetry, jobs } = base;
   const retention = createHistoryRetention(
     {
       keepVersions: config.historyKeepVersions,
@@ -18,18 +18,18 @@ export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeatu
       store,
       auditor,
       dateGuard: base.dateGuard,
-      events,
+      telemetry,
       lease: defineLeases(store, config).retention,
       // Only log a failure, because MongoDB's role may predate the right to remove proposals.
       removeProposals: (beforeMs, signal): Promise<void> =>
         removeEndedProposals(estate, beforeMs, signal).catch((error) =>
-          events.jobFailed('trimHistory', error),
+          telemetry.jobFailed('trimHistory', error),
         ),
     },
   );
   const rewrap = createRewrapWorker(
     { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
-    { store, kms, auditor, events, wake: (): void => jobs.wake('rewrapValues') },
+    { store, kms, auditor, telemetry, wake: (): void => jobs.wake('rewrapValues') },
   );
   jobs.add(upkeepJobs({ ...base, store: jobStore, estate, retention, rewrap }));
   jobs.add(expiryJobs(config, { ...base, estate }));

@@ -29,7 +29,7 @@ test('after a write to a collection or minion, the generator looks only at the m
   const generator = createValueGenerator(estate.store, {} as GeneratorPassDeps, { isSetBack: () => false });
   const listScannedAfter = async (...mutations: Mutation[]) => {
     if (mutations.length > 0) await estate.write(mutations);
-    generator.notice(mutations);
+    generator.onMutations(mutations);
     snapshot.mock.resetCalls();
     t.mock.timers.tick(60_000);
     while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRound);

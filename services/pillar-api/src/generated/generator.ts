@@ -14,14 +14,14 @@ import { computeScheduledMs } from './slots.ts';
 /** Decides when this process looks for generated values that are missing or due. */
 export type ValueGenerator = {
   /** Call this after each write to the estate. */
-  notice(mutations: readonly Mutation[]): void;
+  onMutations(mutations: readonly Mutation[]): void;
   /** Requests a pass over the whole estate. */
-  ask(): void;
+  requestFullPass(): void;
   isDue(): Promise<boolean>;
   /** Runs one round of the job while the lease is held. */
   run(round: JobRound): Promise<void>;
   /** Returns the results of this process's last pass over the whole estate. */
-  lastPass(): Vitals['generated'];
+  getLastPass(): Vitals['generated'];
 };
 
 /** A periodic pass picks up any work that a killed process left behind. */
@@ -115,7 +115,7 @@ export function createValueGenerator(
     const startedMs = performance.now();
     lastPass = await runGeneratorPass(findAllSlots(store), deps, round, futureDueMs);
     lastAtMs = performance.now();
-    const searchMs = lastAtMs - startedMs - lastPass.makingMs;
+    const searchMs = lastAtMs - startedMs - lastPass.generatingMs;
     // A search that took this long was frozen, not busy.
     restUntilMs = searchMs > PERIOD_MS ? 0 : lastAtMs + REST_FACTOR * searchMs;
     failedPasses = lastPass.isUnfinished ? failedPasses + 1 : 0;
@@ -143,10 +143,10 @@ export function createValueGenerator(
   };
 
   return {
-    notice(mutations) {
+    onMutations(mutations) {
       for (const mutation of mutations) handleMutation(mutation);
     },
-    ask: () => scheduleAt(0),
+    requestFullPass: () => scheduleAt(0),
     async isDue() {
       if (minions.size + pids.size === 0 && !isPassDue()) return false;
       const countBefore = requestCount;
@@ -166,7 +166,8 @@ export function createValueGenerator(
         throw error;
       }
     },
-    lastPass: () => (lastAtMs === undefined ? undefined : summarize(lastPass, performance.now() - lastAtMs)),
+    getLastPass: () =>
+      lastAtMs === undefined ? undefined : summarize(lastPass, performance.now() - lastAtMs),
   };
 }
 

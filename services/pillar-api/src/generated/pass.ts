@@ -33,7 +33,7 @@ export type GeneratorPass = {
   isUnfinished: boolean;
   /** Empty unless the estate has certificates. */
   authorities: readonly Authority[];
-  makingMs: number;
+  generatingMs: number;
 };
 
 /** Enough for a full batch of certificates on a busy host. */
@@ -57,7 +57,7 @@ export async function runGeneratorPass(
     overdue: new Map(),
     isUnfinished: false,
     authorities: [],
-    makingMs: 0,
+    generatingMs: 0,
   };
   // Once an outage is detected, only count the overdue values instead of waiting for each batch to fail.
   let outage: ColonnadeError | undefined;
@@ -80,7 +80,7 @@ export async function runGeneratorPass(
     const failures = outage
       ? undefined
       : await generateAudited(deps, slots, startCall(BATCH_BUDGET_MS)).catch(recordOutage);
-    pass.makingMs += performance.now() - startedMs;
+    pass.generatingMs += performance.now() - startedMs;
     return failures ?? new Map(slots.map((slot) => [slot, outage as ColonnadeError]));
   };
 

@@ -36,7 +36,7 @@ export async function findTakenNames<C extends CertificateClaim>(
   fleet: Fleet,
   claims: readonly C[],
 ): Promise<Map<C, ColonnadeError>> {
-  const withDescendants = fleet.collections.withAllBelow;
+  const withDescendants = fleet.collections.withDescendants;
   const coverages = fleet.protections
     .toSorted((a, b) => a.createdTick - b.createdTick)
     .map(({ id, collection }) => ({

@@ -26,7 +26,7 @@ export async function requireRotatable(
   if (authority === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
   const staleSlot = await findStaleCertificate(estate.store, authority);
   if (staleSlot === undefined) return authority.step;
-  generator.ask();
+  generator.requestFullPass();
   const advice = 'try again later; "colonnade health" shows certificates that cannot be issued';
   throw new ColonnadeError('conflict', `the last step has not reached ${describeSlot(staleSlot)}: ${advice}`);
 }
@@ -43,7 +43,7 @@ export async function rotateAuthority(
 ): Promise<Authority> {
   // Restart the deadline, because in a large estate the preceding search can use it up.
   const next = await kms.rotateAuthority(principal, current, restartCall(config.requestBudgetMs, call));
-  generator.ask();
+  generator.requestFullPass();
   return next;
 }
 

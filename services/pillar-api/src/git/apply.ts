@@ -137,7 +137,7 @@ async function writePlan(
     } as const;
     // A plan's effects depend on the scopes that minions share.
     const unchanged = { kind: 'scope.requireSharedUnchanged', since: estate.clock.tick } as const;
-    await staging.addQuiet(steps.length === 0 ? [applied] : [applied, unchanged]);
+    await staging.addUnaudited(steps.length === 0 ? [applied] : [applied, unchanged]);
     await forEachBatch(steps, deps.maxMib, async (batch) => {
       for (const step of batch as FileStep[]) await assembleSecrets(deps, options, step, needsProposal);
       await staging.add(batch);

@@ -37,11 +37,11 @@ type Content = {
 
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
 export async function planAssembledPillar(
-  { planning, mover, moves }: ComparisonContext,
+  { planning, moveRights, moves }: ComparisonContext,
   request: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Promise<{ planned: PlannedRecord; assembly: SecretAssembly }> {
-  const { file, place, found } = request;
+  const { file, place, existing } = request;
   if (place.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
   const { value, isSecret, details, sources } =
     planWholeSecret(request, origins) ?? planFields(request, origins);
@@ -50,9 +50,9 @@ export async function planAssembledPillar(
   const foreign = [...sources].flatMap(([source, ids]) =>
     isHere(source) ? [] : { pid: source.pid, tick: (source as PillarRecord).tick, ids },
   );
-  const isMoved = found !== undefined && !isHere(found);
+  const isMoved = existing !== undefined && !isHere(existing);
   const movesSecrets = (isMoved && canYieldSecret(file.form)) || origins.some(({ op }) => op === 'move');
-  const needsProposal = !(foreign.length > 0 ? mover.mayDecrypt : mover.mayPlace);
+  const needsProposal = !(foreign.length > 0 ? moveRights.canDecrypt : moveRights.canPlace);
   const move = movesSecrets
     ? ({
         step: { step: 'move', to: place, sources: foreign, carried: listCarried(moves, file, origins) },
@@ -60,20 +60,20 @@ export async function planAssembledPillar(
       } as const)
     : undefined;
 
-  const deletion = found ? undefined : origins.find((origin) => origin.op === 'restore');
+  const deletion = existing ? undefined : origins.find((origin) => origin.op === 'restore');
   const proposedPid = origins.find((origin) => origin.op === 'take')?.newPid;
-  const pid = found?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
+  const pid = existing?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
   const record = { pid, ...place, value, isSecret };
-  await planning.check({ kind: 'pillar', id: pid, before: found, after: record, deferred: move?.step });
-  const change = toImportChange(record, found, deletion?.newestTick);
+  await planning.check({ kind: 'pillar', id: pid, before: existing, after: record, deferred: move?.step });
+  const change = toImportChange(record, existing, deletion?.newestTick);
   const planned: PlannedRecord = {
     kind: 'pillar',
     key: `${place.pillarenv} ${place.name}`,
-    stored: found,
+    stored: existing,
     isSecret,
     change,
     // The digest must change if a secret comes from somewhere else.
-    outline: [file.hidden, file.form, found?.pid ?? null, origins.map(({ marker }) => marker)],
+    outline: [file.hidden, file.form, existing?.pid ?? null, origins.map(({ marker }) => marker)],
     ...details,
   };
   return { planned, assembly: { local, move } };
@@ -113,12 +113,13 @@ function toImportChange(
 
 /** Returns undefined unless the secret is encrypted as a whole. Converting between the two forms needs its plaintext. */
 function planWholeSecret(
-  { file, found }: PillarPlanRequest,
+  { file, existing }: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Content | undefined {
   const origin = origins.find(({ source }) => isWholeSecret(source));
-  if (origin === undefined && (found === undefined || !isWholeSecret(found))) return undefined;
-  const isCompatible = origin?.op !== 'move' && !file.hidden && (found === undefined || isWholeSecret(found));
+  if (origin === undefined && (existing === undefined || !isWholeSecret(existing))) return undefined;
+  const isCompatible =
+    origin?.op !== 'move' && !file.hidden && (existing === undefined || isWholeSecret(existing));
   if (origin === undefined || origin.at.path.length > 0 || !isCompatible)
     throw new FieldError(
       origin?.at.path ?? [],

@@ -70,7 +70,7 @@ export async function compareCollections(
           after: toCollectionForm(next),
         });
     });
-    comparison.planning.lookup.note({ kind: 'collection.put', expect: undefined, record: next });
+    comparison.planning.lookup.recordChange({ kind: 'collection.put', expect: undefined, record: next });
   }
   return tree;
 }

@@ -54,7 +54,7 @@ export async function compareMinions(
           'collections: changing memberships in collections outside the repository',
         );
       const planned = await planRecord(planning, record);
-      if (planned.change !== undefined) planning.lookup.note(planned.change);
+      if (planned.change !== undefined) planning.lookup.recordChange(planned.change);
       comparison.differences.push({ scope, line, planned, before, after });
     });
   }

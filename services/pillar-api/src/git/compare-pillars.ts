@@ -51,7 +51,7 @@ export async function comparePillars(
       if (!isOwned(scope)) throw createNotOwnedError();
       const target = await resolveTarget(planning.lookup, toImportTarget(scope), planning.principal.sub);
       const subject = { scope, pillar: { name, pillarenv: target.pillarenv } };
-      const request = { file: { ...record, form }, place: { ...target, name }, found: existing };
+      const request = { file: { ...record, form }, place: { ...target, name }, existing };
       try {
         const plan = await planPillar(comparison, request, moved !== undefined);
         if (plan.planned.change === undefined) return;
@@ -124,7 +124,7 @@ async function planPillar(
   isMoved: boolean,
 ): Promise<Pick<FileDifference, 'planned' | 'origins' | 'assembly'>> {
   const { scope, name, form, hidden } = request.file;
-  const isWhole = request.found !== undefined && isWholeSecret(request.found);
+  const isWhole = request.existing !== undefined && isWholeSecret(request.existing);
   if (isWhole && (hidden || (getMarkerTag(form) !== '!secret' && getMarkerTag(form) !== '!sealed')))
     throw createInvalidFileError(
       'it is encrypted as a whole, so its value in the file must be just !secret; to change that, run "colonnade pillar unseal"',

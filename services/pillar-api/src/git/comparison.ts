@@ -65,13 +65,13 @@ export type ComparisonContext = {
   estate: OwnedEstate;
   head: FilesHeader;
   baseline: DriftBaseline;
-  filed: FileIndex;
+  fileIndex: FileIndex;
   moves: ResolvedMoves;
   planning: PlanningContext;
   /** Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. */
-  mover: { mayPlace: boolean; mayDecrypt: boolean };
-  pastSecrets: PastSecretSearch;
-  offeredSecrets: OfferedSecretFinder;
+  moveRights: { canPlace: boolean; canDecrypt: boolean };
+  searchPastSecrets: PastSecretSearch;
+  findOfferedSecret: OfferedSecretFinder;
   findSupplier: FindSupplier;
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */

@@ -104,9 +104,9 @@ export async function* findDrift<S extends DriftSubject>(
     const past =
       pillarenv === undefined ? undefined : await readBaselinePillars(store, baseline, pillarenv, names);
     for (const subject of group) {
-      const known = past?.known.get(subject.pillar?.name ?? '');
+      const known = past?.versionsByName.get(subject.pillar?.name ?? '');
       if (known && (await wasForeign(store, estate, subject.scope, Math.max(known.tick, baseline.upTo))))
-        past?.known.delete(known.name);
+        past?.versionsByName.delete(known.name);
       const causes = await (past === undefined
         ? findRecordDriftCauses(store, estate, baseline, subject)
         : findPillarDriftCauses(
@@ -142,7 +142,7 @@ function toChangeKey({ scope, pillar }: DriftSubject): ChangeKey {
 type BaselinePillars = {
   upTo: number;
   /** The baseline versions of the pillars that have changed since, keyed by name. */
-  known: Map<string, PillarVersion>;
+  versionsByName: Map<string, PillarVersion>;
   /** Whether a deletion since the baseline may have been trimmed from the history. */
   hasGap: boolean;
 };
@@ -154,7 +154,7 @@ async function readBaselinePillars(
   names: Set<string>,
 ): Promise<BaselinePillars> {
   const { upTo, applied } = baseline;
-  const past: BaselinePillars = { upTo, known: new Map(), hasGap: false };
+  const past: BaselinePillars = { upTo, versionsByName: new Map(), hasGap: false };
   let after: string | undefined;
   do {
     const page = await store.readScopePage(pillarenv, {
@@ -171,7 +171,7 @@ async function readBaselinePillars(
         applied !== undefined && applied > upTo ? await store.getVersion(pid, applied) : undefined;
       const version = appliedVersion ?? (earlier && (await store.getVersion(pid, earlier.tick)));
       if (version !== undefined && version.op !== 'delete' && version.pillarenv === pillarenv)
-        past.known.set(version.name, version);
+        past.versionsByName.set(version.name, version);
       // The pillar's first versions were trimmed, so it may have been here at the baseline.
       past.hasGap ||= version === undefined && marks[0]?.op !== 'create';
     }
@@ -186,7 +186,7 @@ async function findPillarDriftCauses(
   { pillar: place }: DriftSubject,
   current: PillarRecord | undefined,
 ): Promise<readonly DriftCause[]> {
-  const baselineVersion = past.known.get(place?.name ?? '');
+  const baselineVersion = past.versionsByName.get(place?.name ?? '');
   if (baselineVersion === undefined && current === undefined) return past.hasGap ? UNKNOWN_CAUSE : [];
   if (baselineVersion !== undefined && current !== undefined && hasSameForm(baselineVersion, current))
     return [];

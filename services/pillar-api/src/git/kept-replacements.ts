@@ -14,9 +14,9 @@ const MAX_VERSIONS_SEARCHED = 20;
 /** Notes each `!secret` that stands for a secret which an apply has replaced since the last pull. */
 export async function addKeptReplacementNotes(
   store: Store,
-  { estate, filed, head: { seen }, notes, findSupplier }: ComparisonContext,
+  { estate, fileIndex, head: { seen }, notes, findSupplier }: ComparisonContext,
 ): Promise<void> {
-  for (const [key, file] of filed.pillars) {
+  for (const [key, file] of fileIndex.pillars) {
     const pillar = estate.pillars.get(key)?.pillar;
     if (!pillar?.isSecret || pillar.tick <= seen) continue;
     const secretMarkers = listMarkers(file.form).filter(({ tag }) => tag === '!secret');

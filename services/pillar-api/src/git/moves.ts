@@ -31,9 +31,9 @@ export type ResolvedMoves = {
 };
 
 type Entry = { from: MovedAddress; to: MovedAddress; text: string };
-type MoveContext = { estate: OwnedEstate; filed: FileIndex; problems: Plan['problems']; notes: string[] };
+type MoveContext = { estate: OwnedEstate; fileIndex: FileIndex; problems: Plan['problems']; notes: string[] };
 /** Whether each side of an entry is stored, and whether the files have it. */
-type Sides = Record<'from' | 'to', { isStored: boolean; isFiled: boolean }>;
+type Sides = Record<'from' | 'to', { isStored: boolean; isInFiles: boolean }>;
 
 export function indexFiles(records: readonly RecordWithLine[]): FileIndex {
   return {
@@ -73,8 +73,8 @@ function isActive(
   { from, to }: Sides,
 ): boolean {
   if (to.isStored) return false;
-  if (!to.isFiled) {
-    if (from.isStored && !from.isFiled)
+  if (!to.isInFiles) {
+    if (from.isStored && !from.isInFiles)
       notes.push(
         `The moved entry from ${entry.text} does nothing, because the files have nothing to move it to. Check the spelling of its destination in estate.yaml.`,
       );
@@ -89,7 +89,7 @@ function isActive(
   const sides = [`from ${JSON.stringify(entry.from)}`, `to ${JSON.stringify(entry.to)}`];
   const isClaimed = sides.some((side) => claimed.has(side));
   for (const side of sides) claimed.add(side);
-  if (!from.isFiled && !isClaimed) return true;
+  if (!from.isInFiles && !isClaimed) return true;
   const reason = isClaimed
     ? 'another entry has the same source or destination'
     : 'the files still have the source';
@@ -102,7 +102,7 @@ function toSideKey({ scope, target }: MovedAddress): string {
 }
 
 function movePillar(
-  { estate, filed }: MoveContext,
+  { estate, fileIndex }: MoveContext,
   moves: ResolvedMoves,
   entry: Entry,
   applies: EntryFilter,
@@ -110,14 +110,14 @@ function movePillar(
   const [from, to] = [toSideKey(entry.from), toSideKey(entry.to)];
   const getSide = (key: string) => ({
     isStored: estate.pillars.has(key),
-    isFiled: filed.pillars.has(key),
+    isInFiles: fileIndex.pillars.has(key),
   });
   if (applies(entry, { from: getSide(from), to: getSide(to) }))
     moves.pillars.set(to, estate.pillars.get(from) as OwnedPillar);
 }
 
 function moveCollection(
-  { estate, filed, notes }: MoveContext,
+  { estate, fileIndex, notes }: MoveContext,
   moves: ResolvedMoves,
   entry: Entry,
   applies: EntryFilter,
@@ -126,7 +126,7 @@ function moveCollection(
   const [from, to] = [getCollectionId(entry.from), getCollectionId(entry.to)];
   const getSide = (id: string) => ({
     isStored: ownsCollection(estate, id),
-    isFiled: filed.collections.has(id),
+    isInFiles: fileIndex.collections.has(id),
   });
   if (!applies(entry, { from: getSide(from), to: getSide(to) })) return;
   moves.collections.set(to, from);
@@ -134,7 +134,7 @@ function moveCollection(
   const taken = new Set(moves.pillars.values());
   for (const owned of estate.pillars.values()) {
     const key = toScopedPillarKey({ kind: 'collection', id: to }, owned.pillar.name);
-    const isFree = filed.pillars.has(key) && !moves.pillars.has(key) && !taken.has(owned);
+    const isFree = fileIndex.pillars.has(key) && !moves.pillars.has(key) && !taken.has(owned);
     if (isFree && formatFileScope(owned.scope) === entry.from.scope) moves.pillars.set(key, owned);
   }
 }
@@ -149,7 +149,7 @@ function ownsCollection(estate: OwnedEstate, id: string): boolean {
 
 /** Plain fields need no entry, so a field counts as present only if it holds a secret. */
 function moveField(
-  { estate, filed }: MoveContext,
+  { estate, fileIndex }: MoveContext,
   moves: ResolvedMoves,
   entry: Entry,
   applies: EntryFilter,
@@ -163,7 +163,7 @@ function moveField(
     listSecretMarkers(findField(outline, keys)?.value).length > 0;
   const getSide = (stored: OwnedPillar | undefined, pillarKey: string, field: PillarReference) => ({
     isStored: hasSecret(getSecretOutline(stored?.pillar), field),
-    isFiled: hasSecret(filed.pillars.get(pillarKey)?.form, field),
+    isInFiles: hasSecret(fileIndex.pillars.get(pillarKey)?.form, field),
   });
   const target = moves.pillars.get(key) ?? estate.pillars.get(key);
   if (!applies(entry, { from: getSide(source, sourceKey, from), to: getSide(target, key, to) })) return;

@@ -34,7 +34,7 @@ export async function findRequiredPermissions(
     const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
     needs.push({ permission, missing: isMissing, detail: `${reason}.${advice}` });
   };
-  if (differences.length > 0 && !applier.access.whole.has('pillar:write'))
+  if (differences.length > 0 && !applier.access.estateWide.has('pillar:write'))
     add('pillar:write', true, 'An apply needs the permission pillar:write for the whole estate');
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
   if (moves.length > 0) needs.push(buildMoveRequirement(moves.some(({ waits }) => waits)));

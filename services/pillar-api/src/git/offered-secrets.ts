@@ -16,7 +16,7 @@ import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import { mayHaveBeenForeign } from './past-secrets.ts';
 
-type Store = Pick<EstateStore, 'getVersion' | 'getProposed' | 'listProposals' | 'readStates'>;
+type Store = Pick<EstateStore, 'getVersion' | 'getProposalContent' | 'listProposals' | 'readStates'>;
 
 /** The new secrets that a proposal for a single pillar offers to the files. */
 type Offer = NonNullable<ProposalView['sealed']>;
@@ -79,7 +79,7 @@ export function createOfferedSecretFinder(
         sealed.fields.some((field) => field.id === id) &&
         expiresAtMs > Date.now(),
     );
-    const text = proposal && (await store.getProposed(proposal.id));
+    const text = proposal && (await store.getProposalContent(proposal.id));
     const [mutation] = text === undefined ? [] : parseProposedWrite(text).mutations;
     if (proposal === undefined || mutation === undefined) return undefined;
     const { base, source } = await readSides(store, mutation);

@@ -30,8 +30,8 @@ import {
 
 type File = FileRecordByKind<'pillar'>;
 
-/** `found` is the stored pillar that the file continues, which is somewhere else if it is being moved. */
-export type PillarPlanRequest = { file: File; place: PillarAddress; found: PillarRecord | undefined };
+/** `existing` is the stored pillar that the file continues, which is somewhere else if it is being moved. */
+export type PillarPlanRequest = { file: File; place: PillarAddress; existing: PillarRecord | undefined };
 
 const NEW_SECRET_HINT =
   'To add a secret, use !generate, or propose it with "colonnade pillar set --secret --for-git" and copy the !sealed line that it prints';
@@ -44,15 +44,15 @@ export async function findSecretOrigins(
   comparison: ComparisonContext,
   request: PillarPlanRequest,
 ): Promise<SecretOrigin[]> {
-  const { file, place, found } = request;
+  const { file, place, existing } = request;
   const isMoved = comparison.moves.pillars.has(toScopedPillarKey(file.scope, file.name));
-  const findPast = isMoved ? undefined : comparison.pastSecrets(file, place, found);
+  const findPast = isMoved ? undefined : comparison.searchPastSecrets(file, place, existing);
   const origins: SecretOrigin[] = [];
   for (const fileMarker of listSecretMarkers(file.form)) {
     checkMarker(fileMarker);
     const origin =
       findMoved(comparison, file, fileMarker) ??
-      findKept(found, fileMarker) ??
+      findKept(existing, fileMarker) ??
       (await findOffered(comparison, request, fileMarker));
     const past = origin === undefined ? await findPast?.(fileMarker) : undefined;
     if (origin !== undefined) origins.push(origin);
@@ -121,12 +121,12 @@ function findMoved(
 }
 
 async function findOffered(
-  { offeredSecrets }: ComparisonContext,
-  { file, place, found }: PillarPlanRequest,
+  { findOfferedSecret }: ComparisonContext,
+  { file, place, existing }: PillarPlanRequest,
   fileMarker: FoundMarker,
 ): Promise<SecretOrigin | undefined> {
   const offered =
-    fileMarker.tag === '!sealed' ? await offeredSecrets(place, getSecretId(fileMarker.marker)) : undefined;
+    fileMarker.tag === '!sealed' ? await findOfferedSecret(place, getSecretId(fileMarker.marker)) : undefined;
   if (offered === undefined) return undefined;
   const { proposal, author: supplier, source, base, newPid } = offered;
   const author = supplier.tokens[0].sub;
@@ -140,7 +140,7 @@ async function findOffered(
       fileMarker.path,
       `proposal ${proposal} has this secret at another path, or in a hidden pillar; put the line where the proposal has it`,
     );
-  const [baseField, currentField] = [base, found].map(
+  const [baseField, currentField] = [base, existing].map(
     (pillar) => getFieldAt(getSecretOutline(pillar), fileMarker.path) ?? null,
   );
   const replaces = !isInList(fileMarker.path) && getMarkerTag(currentField ?? null) === '!sealed';
@@ -156,7 +156,7 @@ async function findOffered(
 
 async function restore(
   { head, baseline, notes, findSupplier }: ComparisonContext,
-  { file, found }: PillarPlanRequest,
+  { file, existing }: PillarPlanRequest,
   past: PastSecret & { at: FoundMarker },
 ): Promise<SecretOrigin[]> {
   const { at: fileMarker, removal } = past;
@@ -181,7 +181,7 @@ async function restore(
   const timestamp = `at ${toIsoTime(removal.updatedAtMs)} (clock ${removal.tick})`;
   const replaces =
     !isInList(fileMarker.path) &&
-    getMarkerTag(getFieldAt(getSecretOutline(found), fileMarker.path) ?? null) === '!sealed';
+    getMarkerTag(getFieldAt(getSecretOutline(existing), fileMarker.path) ?? null) === '!sealed';
   const removalText = `${replaces ? 'replaced' : 'removed'} by ${removal.updatedBy} ${timestamp}`;
   if (past.wasApplied) {
     const supplier =
@@ -197,7 +197,7 @@ async function restore(
     return [];
   }
   // The usual search for drift misses a replacement, because both sides have the file form `!secret`.
-  if (!isInBaseline(baseline, removal.tick) && (replaces || found === undefined))
+  if (!isInBaseline(baseline, removal.tick) && (replaces || existing === undefined))
     throw new FieldError(fileMarker.path, `the secret was ${removalText}`, 'drift');
   throw new MissingSecret(
     fileMarker.path,

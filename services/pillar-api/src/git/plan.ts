@@ -57,7 +57,7 @@ export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> &
   kms: Kms;
   references: ReferenceCache;
   newCall: () => CallContext;
-  mayStillWrite: AuthorCheck;
+  canStillWrite: AuthorCheck;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
@@ -170,21 +170,21 @@ function startComparison(
 ): ComparisonContext {
   const { store } = deps.estate;
   const fileIndex = indexFiles(records);
-  const moveContext = { estate, head, filed: fileIndex, problems, notes: [] };
+  const moveContext = { estate, head, fileIndex, problems, notes: [] };
   const moves = resolveMoves(moveContext, head);
   return {
     ...moveContext,
     baseline: getDriftBaseline(repository, head.seen),
     moves,
     planning: createPlanningContext(deps, estate, { actor, principal }, warnings),
-    mover: {
-      mayPlace: applier.access.whole.has('secret:reveal'),
+    moveRights: {
+      canPlace: applier.access.estateWide.has('secret:reveal'),
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
-      mayDecrypt: actor.request?.principal.access.whole.has('secret:reveal') === true,
+      canDecrypt: actor.request?.principal.access.estateWide.has('secret:reveal') === true,
     },
-    pastSecrets: createPastSecretSearch(store, estate),
+    searchPastSecrets: createPastSecretSearch(store, estate),
     findSupplier: createSupplierSearch(store),
-    offeredSecrets: createOfferedSecretFinder(store, estate, deps.mayStillWrite),
+    findOfferedSecret: createOfferedSecretFinder(store, estate, deps.canStillWrite),
     suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
     secrets: [],

@@ -54,7 +54,7 @@ export function authorizeApplier(principal: Principal, repository: RepositoryRec
   const trust = findTrust(principal, repository);
   if (trust?.may === 'apply') return withPermissions(principal, listJobPermissions([trust]));
   // Don't suggest trusting this rule to apply, because pull requests probably sign in with it.
-  if (trust !== undefined && !principal.access.whole.has('pillar:write'))
+  if (trust !== undefined && !principal.access.estateWide.has('pillar:write'))
     throw new ColonnadeError(
       'forbidden',
       `the repository "${repository?.id}" allows ${principal.sub} only to plan: sign in with the rule for the main branch`,
@@ -73,7 +73,7 @@ export function canJobsApply(repository: RepositoryRecord | undefined, permissio
 
 /** Returns the caller with only an editor's permissions. */
 export function toEditorPrincipal(principal: Principal): Principal {
-  const access = { ...principal.access, whole: new Set<Permission>(), scoped: [] };
+  const access = { ...principal.access, estateWide: new Set<Permission>(), scoped: [] };
   return withPermissions({ ...principal, access }, getRolePermissions(['editor']));
 }
 
@@ -82,8 +82,8 @@ function requireOwnPermission(
   permission: Permission,
   action: string,
 ): void {
-  if (identity?.kind !== 'ci') requirePermission(access.whole, permission);
-  if (access.whole.has(permission)) return;
+  if (identity?.kind !== 'ci') requirePermission(access.estateWide, permission);
+  if (access.estateWide.has(permission)) return;
   const command = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(
     'forbidden',
@@ -104,9 +104,9 @@ function listJobPermissions(trusts: readonly RepositoryTrust[]): Permission[] {
  */
 export function withPermissions(principal: Principal, extraPermissions: Iterable<Permission>): Principal {
   const permissions = new Set<Permission>([
-    ...principal.access.whole,
+    ...principal.access.estateWide,
     ...extraPermissions,
     'collection:assign-owner',
   ]);
-  return { ...principal, permissions, access: { ...principal.access, whole: permissions } };
+  return { ...principal, permissions, access: { ...principal.access, estateWide: permissions } };
 }

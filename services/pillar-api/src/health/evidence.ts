@@ -29,12 +29,12 @@ import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-probl
 export type HealthSources = SubscriberCheckDeps & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
-  events: Pick<Telemetry, 'examined' | 'jobFailed'>;
+  telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
   references: ReferenceCache;
   evidence: Pick<StateEvidence, 'gap'>;
   findEmergencies(): Promise<HealthFinding[]>;
   findStuckProtections(): Promise<HealthFinding[]>;
-  generator: Pick<ValueGenerator, 'lastPass'>;
+  generator: Pick<ValueGenerator, 'getLastPass'>;
 };
 /** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
 export type GetOrCreate = <T>(create: (sources: HealthSources) => T) => T;
@@ -64,11 +64,11 @@ const createInboxTracker = () => new Map<string, number>();
 
 /** Reads what the checks and the report share. A read that fails is listed in `failures`, and the others continue. */
 export async function collectEvidence(sources: HealthSources, getOrCreate: GetOrCreate, call: CallContext) {
-  const { store, bus, events } = sources;
+  const { store, bus, telemetry } = sources;
   const failures = new Map<string, HealthFinding>();
   const tryRead = <T>(subject: string, promise: Promise<T>) =>
     promise.catch((error: unknown): undefined => {
-      if (!(error instanceof ColonnadeError)) events.jobFailed('measureHealth', error);
+      if (!(error instanceof ColonnadeError)) telemetry.jobFailed('measureHealth', error);
       const detail = `${toColonnadeError(error).message}. ${TRY_AGAIN}`;
       const outage = {
         ...buildUnresponsiveFinding(subject, `${subject} is unreachable`, detail),
@@ -107,7 +107,7 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
   return {
     ...sources,
     ...(survey ?? NO_SURVEY),
-    keep: getOrCreate,
+    getOrCreate,
     survey,
     consumers,
     pinged,
@@ -134,10 +134,10 @@ export function checkStreamStorage({ storageFault }: HealthEvidence): HealthFind
 
 /** A survey queries every process, so callers within three seconds share the result. */
 function createCachedSurvey({ bus }: HealthSources): Bus['survey'] {
-  let cached: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
+  let cached: { untilMs: number; survey: ReturnType<Bus['survey']> } | undefined;
   return () => {
     if (cached === undefined || cached.untilMs < performance.now())
-      cached = { untilMs: performance.now() + SURVEY_TTL_MS, found: bus.survey() };
-    return cached.found;
+      cached = { untilMs: performance.now() + SURVEY_TTL_MS, survey: bus.survey() };
+    return cached.survey;
   };
 }

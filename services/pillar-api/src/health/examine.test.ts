@@ -9,13 +9,7 @@ import { createHealthTelemetry } from '../health-telemetry.ts';
 import { createHealthExaminer } from './examine.ts';
 import { buildHealthReport } from './report.ts';
 
-type Overrides = {
-  vitals?: Partial<Vitals>[];
-  survey?: object;
-  bus?: object;
-  store?: object;
-  parts?: object;
-};
+type Overrides = { vitals?: Partial<Vitals>[]; survey?: object; bus?: object; store?: object; deps?: object };
 
 /** Examines an empty store once. */
 async function examine(overrides: Overrides) {
@@ -49,25 +43,27 @@ function createTestExaminer(store: object, overrides: Overrides) {
       ...overrides.bus,
     },
     config: { outboxMaxAgeMs: 1000, masterSilenceS: 0, minionsPerMaster: 2 },
-    events: { examined: createHealthTelemetry(metrics), jobFailed() {} },
+    telemetry: { healthChecked: createHealthTelemetry(metrics), jobFailed() {} },
     evidence: { gap() {} },
-    generator: { lastPass() {} },
+    generator: { getLastPass() {} },
     findEmergencies: async () => [],
     findStuckProtections: async () => [],
-    ...overrides.parts,
+    ...overrides.deps,
   } as unknown as Parameters<typeof createHealthExaminer>[0]);
   return async () => {
     const examination = await examiner(startCall(60_000));
-    const report = buildHealthReport(examination, { access: { whole: new Set() } } as unknown as Principal);
+    const report = buildHealthReport(examination, {
+      access: { estateWide: new Set() },
+    } as unknown as Principal);
     const listTitles = (name: string) =>
       report.problems.filter(({ check }) => check === name).map((problem) => problem.title);
-    return { ...report, titlesOf: listTitles, metrics: await metrics.render() };
+    return { ...report, listTitles, metrics: await metrics.render() };
   };
 }
 
 test('a rejected minion is listed once, but has the series of both checks', async () => {
   const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
-  const { titlesOf, metrics } = await examine({
+  const { listTitles, metrics } = await examine({
     bus: {
       request: async (endpoint: unknown) =>
         endpoint === hooksGenerations ? { generations } : { events: [] },
@@ -77,7 +73,7 @@ test('a rejected minion is listed once, but has the series of both checks', asyn
       findMinionStates: async (_: string, filter: object) => ('isRejected' in filter ? [{ id: 'web' }] : []),
     },
   });
-  assert.deepEqual([titlesOf('rejected').length, titlesOf('generation')], [1, []]);
+  assert.deepEqual([listTitles('rejected').length, listTitles('generation')], [1, []]);
   assert.match(metrics, /^colonnade_health_problem\{check="generation",about="last".* 2$/mu);
   assert.match(metrics, /^colonnade_health_problem\{check="rejected"/mu);
 });
@@ -85,7 +81,7 @@ test('a rejected minion is listed once, but has the series of both checks', asyn
 test('a slow hook, and a skipped one that cannot veto, are warnings that keep their series', async () => {
   const skipped_vetoes = ['node-pre-deletion/10-guard'];
   const skipped_hooks = [...skipped_vetoes, 'pillar-changed/common.sh'];
-  const { titlesOf, warnings, metrics } = await examine({
+  const { listTitles, warnings, metrics } = await examine({
     vitals: [
       {
         hook_runner: { role: 'leader', can_lead: true, hooks_digest: '', skipped_hooks, skipped_vetoes },
@@ -93,8 +89,8 @@ test('a slow hook, and a skipped one that cannot veto, are warnings that keep th
       },
     ],
   });
-  assert.deepEqual(titlesOf('skipped_hook'), ['The hook node-pre-deletion/10-guard is skipped']);
-  assert.deepEqual(titlesOf('waiting'), []);
+  assert.deepEqual(listTitles('skipped_hook'), ['The hook node-pre-deletion/10-guard is skipped']);
+  assert.deepEqual(listTitles('waiting'), []);
   assert.match(String(warnings), /^The hook pillar-changed\/common\.sh is skipped.*10-slow have waited/u);
   assert.match(metrics, /^colonnade_health_problem\{check="skipped_hook",about="pillar-changed.* 1$/mu);
   assert.match(metrics, /^colonnade_health_problem\{check="waiting".* 1$/mu);
@@ -106,7 +102,7 @@ test('a failed read of a stream hides no other problem', async () => {
   const bounds = { firstSeq: 1, lastSeq: 9, firstAtMs: 0, lastAtMs: 0, seenAtMs: 3_600_000 };
   const stream = { ...bounds, messages: 9, bytes: 99, maxBytes: 100, behind: [] };
   const reader = { name: 'hook-runner', pending: 4, unacknowledged: 0, readers: 1, handledSeq: 5 };
-  const { titlesOf, metrics, parts } = await examine({
+  const { listTitles, metrics, parts } = await examine({
     vitals: [{ disks: [{ folder: '/state', free_bytes: 0, total_bytes: 100 }] }],
     survey: {
       streams: ['EVENTS', 'EVENTS_EXTERNAL'].map((name) => ({ name, ...stream })),
@@ -114,8 +110,8 @@ test('a failed read of a stream hides no other problem', async () => {
     },
     bus: { readStream: fail },
   });
-  assert.deepEqual(titlesOf('stream'), ['The stream EVENTS is 99 % full']);
-  assert.deepEqual([titlesOf('service').length, titlesOf('unknown').length], [4, 2]);
+  assert.deepEqual(listTitles('stream'), ['The stream EVENTS is 99 % full']);
+  assert.deepEqual([listTitles('service').length, listTitles('unknown').length], [4, 2]);
   assert.deepEqual(parts?.find(({ name }) => name === 'hook-runner')?.problems, [
     'The disk of hook-runner on a has 0 MiB free',
     'Messages for EVENTS_EXTERNAL/hook-runner have waited for 60 minutes',
@@ -132,8 +128,8 @@ test("another user's token is hidden from a caller who may not read tokens", asy
   const listTokens = async () => [
     { id: 'theirs', name: 'ci', createdAtMs: 0, expiresAtMs: Date.now() + 3_600_000 },
   ];
-  const { titlesOf, ends, metrics } = await examine({ store: { listTokens } });
-  assert.deepEqual([titlesOf('token'), ends], [[], []]);
+  const { listTitles, ends, metrics } = await examine({ store: { listTokens } });
+  assert.deepEqual([listTitles('token'), ends], [[], []]);
   assert.match(metrics, /^colonnade_health_problem\{check="token",about="theirs"/mu);
 });
 
@@ -153,12 +149,15 @@ test('a lost member is blamed on its own server', async () => {
 
 test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
   const bug = () => Promise.reject(new TypeError('quotes a secret'));
-  const { titlesOf, problems, warnings, metrics } = await examine({
+  const { listTitles, problems, warnings, metrics } = await examine({
     store: { listTokens: fail, listCollections: bug, readOutbox: async () => [{ timeMs: 0 }] },
-    parts: { findEmergencies: bug },
+    deps: { findEmergencies: bug },
   });
-  assert.equal(titlesOf('outbox').length, 1);
-  assert.match(String(titlesOf('unknown')), /^[^,]* for token,[^,]* for expired_token,[^,]* for emergency$/u);
+  assert.equal(listTitles('outbox').length, 1);
+  assert.match(
+    String(listTitles('unknown')),
+    /^[^,]* for token,[^,]* for expired_token,[^,]* for emergency$/u,
+  );
   assert.match(String(warnings), /The check "unplaced" failed/u);
   assert.match(metrics, /^colonnade_health_warning\{check="unplaced"/mu);
   assert.doesNotMatch(JSON.stringify([problems, warnings]), /secret/u);
@@ -183,7 +182,7 @@ test('hook-runner is asked for its unresolved failure, and an older one for its 
       if (isOlder && unresolved) throw new ColonnadeError('bad_request', 'unknown field');
       return { runs: isOlder || unresolved ? [failed] : [] };
     };
-    assert.equal((await examine({ bus: { request } })).titlesOf('hook').length, 1);
+    assert.equal((await examine({ bus: { request } })).listTitles('hook').length, 1);
   }
 });
 
@@ -195,7 +194,7 @@ test('the latest pass over the generated values counts, whichever replica made i
       { age_ms, overdue },
     ];
     const vitals = passes.map((pass) => ({ generated: { ...pass, authorities: [] } }));
-    return (await examine({ vitals })).titlesOf('generated');
+    return (await examine({ vitals })).listTitles('generated');
   };
   assert.deepEqual(await titlesIfFailed(1000), ['2 generated values of db cannot be created']);
   assert.deepEqual(await titlesIfFailed(9000), []);

@@ -14,10 +14,10 @@ export function createHealthExaminer(sources: HealthSources): HealthExaminer {
   return async (call) => {
     const evidence = await collectEvidence(sources, getOrCreate, call);
     const checkFindings = await runHealthChecks(ALL_CHECKS, evidence, (error) =>
-      sources.events.jobFailed('measureHealth', error),
+      sources.telemetry.jobFailed('measureHealth', error),
     );
     const findings = addUnknownFindings([...evidence.failures, ...checkFindings], evidence.missing);
-    sources.events.examined(findings);
+    sources.telemetry.healthChecked(findings);
     const reported = new Set(findings.flatMap(({ check, problem }) => (problem ? check : [])));
     return { ...evidence, findings: findings.filter(({ repeats }) => !repeats || !reported.has(repeats)) };
   };

@@ -33,20 +33,20 @@ type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
 
 /** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
 export function createStoppedMinionFinder({ store }: { store: EstateStore }): () => Promise<StoppedMinion[]> {
-  let last: { clock: Clock; basis: SharedStops; stopped: StoppedMinion[] } | undefined;
+  let last: { clock: Clock; sharedStops: SharedStops; stopped: StoppedMinion[] } | undefined;
   return coalesceCalls(async () => {
     if (findMastersWithStops(await store.listCollections()).length === 0) return [];
     const { clock, changed } = await readChanges(store, last?.clock);
     await using view = await store.openView();
     const keys = changed === 'all' ? undefined : changed.map(toMinionKey);
     const sharedStops =
-      last && keys?.includes(undefined) === false ? last.basis : await readSharedStops(view);
-    const previous = keys && last?.basis.version === sharedStops.version ? last.stopped : undefined;
+      last && keys?.includes(undefined) === false ? last.sharedStops : await readSharedStops(view);
+    const previous = keys && last?.sharedStops.version === sharedStops.version ? last.stopped : undefined;
     const keysToCheck = new Set(sharedStops.isEmpty ? [] : previous ? keys : await view.pickMinionKeys({}));
     const stopped = previous?.filter(({ minion }) => !keysToCheck.has(minion)) ?? [];
     for await (const batch of batchKeys([...keysToCheck].filter((key) => key !== undefined)))
       stopped.push(...(await findStopped(view, sharedStops, batch)));
-    last = { clock, basis: sharedStops, stopped };
+    last = { clock, sharedStops, stopped };
     return stopped;
   });
 }

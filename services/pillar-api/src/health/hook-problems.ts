@@ -91,7 +91,7 @@ export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
     (hook_runner?.skipped_hooks ?? []).map((hook) => ({
       hook,
       host,
-      mayVeto: hook_runner?.skipped_vetoes?.includes(hook) ?? true,
+      canVeto: hook_runner?.skipped_vetoes?.includes(hook) ?? true,
     })),
   );
   return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, occurrences]) => {
@@ -103,7 +103,7 @@ export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
-    return occurrences.some(({ mayVeto }) => mayVeto) ? finding : demoteToWarning(finding);
+    return occurrences.some(({ canVeto }) => canVeto) ? finding : demoteToWarning(finding);
   });
 }
 

@@ -23,7 +23,7 @@ export function checkDisks(vitals: readonly Vitals[]): HealthFinding[] {
 }
 
 export async function checkStoreDisk({ store }: HealthEvidence): Promise<HealthFinding[]> {
-  const disk = await store.readDisk?.();
+  const disk = await store.readDiskSpace?.();
   return disk ? [checkDisk('MongoDB', "the primary's dbPath", disk)] : [];
 }
 

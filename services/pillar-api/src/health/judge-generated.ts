@@ -5,7 +5,7 @@ import type { HealthEvidence } from './evidence.ts';
 /** Reports the values that the latest pass of any replica could not generate, and when the CAs expire. */
 export function checkGeneratedValues({ vitals, generator }: HealthEvidence): HealthFinding[] {
   const passes = vitals.flatMap(({ generated }) => generated ?? []).sort((a, b) => a.age_ms - b.age_ms);
-  const pass = passes[0] ?? generator.lastPass();
+  const pass = passes[0] ?? generator.getLastPass();
   const overdue = (pass?.overdue ?? []).map(
     ({ about, count, example, is_urgent: isUrgent }): HealthFinding => {
       const title = `${formatQuantity(count, 'generated value')} of ${about} cannot be created`;

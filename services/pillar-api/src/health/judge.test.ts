@@ -127,9 +127,9 @@ test('while the exchange is missing or unreachable, every event since a subscrip
 });
 
 test('the health report and a rejected publisher both learn why an inbox cannot be read', async () => {
-  const inbox = { readFill: () => Promise.reject(new Error('stream is offline')) };
-  const exchange = { inboxOf: () => inbox, listCopies: async () => [] } as unknown as Exchange;
-  const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
+  const inbox = { readUsage: () => Promise.reject(new Error('stream is offline')) };
+  const exchange = { getInbox: () => inbox, listReplicaStatus: async () => [] } as unknown as Exchange;
+  const subscriptions = { ping: async () => {}, getDeliveryDeps: () => ({ exchange }) };
   const deps = {
     store,
     subscriptions,
@@ -146,9 +146,9 @@ test('an inbox that stays missing is a problem, but one that is being created is
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   // The inbox still belongs to an earlier subscription.
-  const inbox = { readFill: async () => ({ subscription: 'earlier' }) };
-  const exchange = { inboxOf: () => inbox, listCopies: async () => [] };
-  const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
+  const inbox = { readUsage: async () => ({ subscription: 'earlier' }) };
+  const exchange = { getInbox: () => inbox, listReplicaStatus: async () => [] };
+  const subscriptions = { ping: async () => {}, getDeliveryDeps: () => ({ exchange }) };
   const deps = {
     store,
     subscriptions,

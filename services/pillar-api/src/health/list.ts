@@ -73,7 +73,7 @@ export const ALL_CHECKS: readonly RunnableHealthCheck<HealthEvidence>[] = [
   { name: 'master_token', part: 'masters', needs: ['store'], run: checkMasterTokenExpiry },
   { name: 'disk', part: 'store', needs: ['store'], run: checkStoreDisk },
   { name: 'outbox', part: 'pillar-api', run: checkOutbox },
-  { name: 'references', needs: ['store'], run: ({ keep }) => keep(trackReferences)() },
+  { name: 'references', needs: ['store'], run: ({ getOrCreate }) => getOrCreate(trackReferences)() },
   { name: 'rejected', part: 'hook-runner', run: ({ fleet }) => fleet && checkRejectedMinions(fleet) },
   { name: 'failed_minions', part: 'masters', run: ({ fleet }) => fleet && checkFailedMinions(fleet) },
   refusedMinionsCheck,

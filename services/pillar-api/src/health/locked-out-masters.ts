@@ -11,7 +11,7 @@ const { skewMs } = HEALTH_CHECKS.clock.limits;
  * because the refusal could be anyone's attempt to use its name. One without a report is too new to be judged.
  */
 export function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding[] {
-  if (!fleet?.isHeard) return [];
+  if (!fleet?.canMergersReport) return [];
   const { masters, reports, nowMs } = fleet;
   const refusals = vitals.flatMap((report) => report.redis_refusals ?? []);
   const newestRefusals = new Map(

@@ -55,18 +55,7 @@ export async function readFleet(
   const canMergersReport =
     gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const counts = { ...states, last_served_at: servedMs === 0 ? null : toIsoTime(servedMs) };
-  return {
-    nowMs,
-    incarnation,
-    tick,
-    masters,
-    sizes,
-    reports,
-    counts,
-    gap,
-    isHeard: canMergersReport,
-    sample,
-  };
+  return { nowMs, incarnation, tick, masters, sizes, reports, counts, gap, canMergersReport, sample };
 }
 
 async function countStates(store: EstateStore, incarnation: string, total: number, hasGap: boolean) {

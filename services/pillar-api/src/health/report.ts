@@ -16,7 +16,7 @@ export function buildHealthReport(
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
     ({ check, about, permission }) =>
-      !permission || access.whole.has(permission) || (check === 'token' && about === tokenId),
+      !permission || access.estateWide.has(permission) || (check === 'token' && about === tokenId),
   );
   const expiries = visible.flatMap(({ check, about: name, endsAtMs }) => {
     const kind = getCheckKind(check);

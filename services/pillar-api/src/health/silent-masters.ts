@@ -7,7 +7,7 @@ import type { HealthEvidence } from './evidence.ts';
  * cannot find, so this silence is the only sign that minions are missing their pillars.
  */
 export async function checkSilentMasters({ store, fleet, config }: HealthEvidence): Promise<HealthFinding[]> {
-  if (!fleet?.isHeard || config.masterSilenceS === 0) return [];
+  if (!fleet?.canMergersReport || config.masterSilenceS === 0) return [];
   const { masters, reports, nowMs } = fleet;
   const findings: HealthFinding[] = [];
   for (const [index, master] of masters.entries()) {

@@ -52,9 +52,9 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
 
 for (const [description, overrides] of Object.entries({
   "a lease or a token's use on MongoDB": {
-    canKeepEvidence() {},
+    canStoreEvidence() {},
     acquireLease: async () => ({}),
-    noteTokenUse() {},
+    recordTokenUse() {},
   },
   'a lease that SQLite refuses': { acquireLease() {} },
 }))
@@ -70,7 +70,7 @@ for (const [description, overrides] of Object.entries({
     const store = watchWrites({ write, ...overrides } as unknown as EstateStore, flows);
     await assert.rejects(store.write({} as never));
     await store.acquireLease('job', 'me', 1000);
-    if ('noteTokenUse' in overrides) await store.noteTokenUse('id', 1);
+    if ('recordTokenUse' in overrides) await store.recordTokenUse('id', 1);
     assert.equal(flows.readFlows()[0]?.failures?.count, 1);
     isFull = false;
     await store.write({} as never);

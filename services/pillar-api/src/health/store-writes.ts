@@ -11,7 +11,7 @@ const NEXT_WRITE_MS = 30_000;
  */
 export function watchWrites(store: EstateStore, flows: Pick<Metrics, 'flow'>): EstateStore {
   const flow = flows.flow('store');
-  const isSqlite = store.canKeepEvidence === undefined;
+  const isSqlite = store.canStoreEvidence === undefined;
   /** After a transaction fails, only another transaction counts as a recovery until this time. */
   let failingUntilMs = 0;
   /** @param needsTransaction whether a call with this result, or a failed one without any, needed a transaction */
@@ -24,12 +24,12 @@ export function watchWrites(store: EstateStore, flows: Pick<Metrics, 'flow'>): E
       try {
         const result = await write(...args);
         if (needsTransaction(result)) failingUntilMs = 0;
-        if (performance.now() >= failingUntilMs) flow.recovered();
+        if (performance.now() >= failingUntilMs) flow.recordRecovery();
         return result;
       } catch (error) {
         if (!(error instanceof ColonnadeError) || error.code !== 'unavailable') throw error;
         if (needsTransaction()) failingUntilMs = performance.now() + 2 * NEXT_WRITE_MS;
-        flow.failed(error, NEXT_WRITE_MS);
+        flow.recordFailure(error, NEXT_WRITE_MS);
         throw error;
       }
     };
@@ -38,8 +38,8 @@ export function watchWrites(store: EstateStore, flows: Pick<Metrics, 'flow'>): E
     write: watchWrite(store.write),
     // MongoDB needs no transaction for these two, and SQLite writes nothing for a lease that it refuses.
     acquireLease: watchWrite(store.acquireLease, (lease) => isSqlite && lease !== undefined),
-    noteTokenUse: watchWrite(store.noteTokenUse, () => isSqlite),
+    recordTokenUse: watchWrite(store.recordTokenUse, () => isSqlite),
     // An outdated MongoDB role refuses only these writes, and has a check of its own.
-    noteMinions: isSqlite ? watchWrite(store.noteMinions) : store.noteMinions,
+    recordMinionEvidence: isSqlite ? watchWrite(store.recordMinionEvidence) : store.recordMinionEvidence,
   };
 }

@@ -21,12 +21,12 @@ import { checkWebhookDelivery } from './judge-webhook.ts';
 
 export type SubscriberCheckDeps = {
   store: EstateStore;
-  subscriptions: Pick<Subscriptions, 'ping' | 'deliveryParts'>;
+  subscriptions: Pick<Subscriptions, 'ping' | 'getDeliveryDeps'>;
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
 type SubscriberHealth = { findings: HealthFinding[]; reached: ReaderPosition[] };
-type InboxUsage = Awaited<ReturnType<Inbox['readFill']>>;
+type InboxUsage = Awaited<ReturnType<Inbox['readUsage']>>;
 
 const NO_EXCHANGE = buildUnresponsiveFinding(
   'The exchange',
@@ -54,7 +54,7 @@ export async function examineSubscribers(
   if (config.exchangeUrl === undefined)
     return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached: positions };
   const exchange = await subscriptions.ping().then(
-    () => subscriptions.deliveryParts()?.exchange,
+    () => subscriptions.getDeliveryDeps()?.exchange,
     () => undefined,
   );
   if (exchange === undefined) return { findings: [UNREACHABLE_EXCHANGE], reached: positions };
@@ -62,7 +62,7 @@ export async function examineSubscribers(
   const inspections = subscribers.map(async (subscriber): Promise<SubscriberHealth> => {
     const positions = [assumeStartPosition(subscriber, `the inbox of ${subscriber.service}`)];
     try {
-      const result = await examineInbox(subscriber, exchange.inboxOf(subscriber.service), config);
+      const result = await examineInbox(subscriber, exchange.getInbox(subscriber.service), config);
       if (result !== undefined) return result;
     } catch (error) {
       if (!isNotFound(error))
@@ -75,7 +75,7 @@ export async function examineSubscribers(
   });
   const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
-  const replicaFindings = await exchange.listCopies().then(
+  const replicaFindings = await exchange.listReplicaStatus().then(
     (streams) => checkReplicas('exchange server', streams),
     (error: Error) => [
       buildUnknownFinding("the exchange's streams", `${error.message}. Check the log of the exchange.`),
@@ -114,7 +114,7 @@ async function examineInbox(
   { inboxEvents, webhookOrigins }: SubscriberCheckDeps['config'],
 ): Promise<SubscriberHealth | undefined> {
   const { service, id, wants } = subscriber;
-  const usage = await inbox.readFill();
+  const usage = await inbox.readUsage();
   if (usage.subscription !== id) return undefined;
   const oldestAtMs = usage.events === 0 ? undefined : await inbox.readOldestAtMs();
   const webhookFindings =

@@ -28,10 +28,10 @@ async function readTokenExpiries(store: Store): Promise<{ id: string; atMs: numb
  */
 export async function updateTokenExpiryMetric(
   store: Store,
-  telemetry: Pick<Telemetry, 'tokensEndSoon'>,
+  telemetry: Pick<Telemetry, 'tokensExpiringSoon'>,
 ): Promise<void> {
   const expiries = await readTokenExpiries(store);
-  telemetry.tokensEndSoon(
+  telemetry.tokensExpiringSoon(
     expiries.filter(({ atMs }) => atMs - Date.now() <= HEALTH_CHECKS.token.limits.leftMs),
   );
 }
@@ -43,7 +43,7 @@ export async function checkTokenExpiry({ store }: HealthEvidence): Promise<Healt
 
 export async function checkMasterTokenExpiry({
   store,
-  events,
+  telemetry,
   vitals,
 }: HealthEvidence): Promise<HealthFinding[]> {
   const findings: HealthFinding[] = [];
@@ -57,7 +57,13 @@ export async function checkMasterTokenExpiry({
     findings.push(checkExpiry('master_token', `${id} of the master ${master}`, ends_at_ms));
     // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
     if (usedAtMs !== undefined)
-      void recordCredential(store, events, { master, id, kind: 'token', expiresAtMs: ends_at_ms, usedAtMs });
+      void recordCredential(store, telemetry, {
+        master,
+        id,
+        kind: 'token',
+        expiresAtMs: ends_at_ms,
+        usedAtMs,
+      });
   }
   return findings;
 }

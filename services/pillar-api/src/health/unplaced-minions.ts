@@ -9,9 +9,9 @@ export const unplacedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
   needs: ['store'],
   warnsWhen:
     'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
-  async run({ keep }) {
-    const { warnings = [] } = await keep(watchUnplaced)();
-    const causes = Map.groupBy(await keep(createStoppedMinionFinder)(), describeStop);
+  async run({ getOrCreate }) {
+    const { warnings = [] } = await getOrCreate(watchUnplaced)();
+    const causes = Map.groupBy(await getOrCreate(createStoppedMinionFinder)(), describeStop);
     const stops = Array.from(causes, ([cause, minions]) => `${cause}: ${formatMinions(minions)}.`);
     const warning = [...warnings, ...stops.sort()].join(' ');
     return warning === '' ? [] : [{ about: 'minions', permission: 'estate:read', warning }];

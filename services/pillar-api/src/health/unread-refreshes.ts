@@ -11,12 +11,16 @@ export const unreadRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
   part: 'masters',
   needs: ['hook-runner'],
   warnsWhen: 'none of the minions that a master was told to refresh has followed within an hour',
-  async run({ store, fleet, keep }) {
+  async run({ store, fleet, getOrCreate }) {
     if (!fleet?.counts.behind) return undefined;
     const { incarnation, masters, reports, nowMs } = fleet;
     const findings = [];
     for (const [index, master] of masters.entries()) {
-      const { rows } = await keep(watchRefreshes)({ incarnation, master, beforeMs: nowMs - OVERDUE_MS });
+      const { rows } = await getOrCreate(watchRefreshes)({
+        incarnation,
+        master,
+        beforeMs: nowMs - OVERDUE_MS,
+      });
       const generation = rows
         .flatMap((row) => row.changedGeneration ?? [])
         .sort()

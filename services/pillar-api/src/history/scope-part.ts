@@ -78,8 +78,8 @@ export async function planRestorePart(
     const batch = takeUpTo(limit - countChanges(plan), pillarenv, start.at, phase, page.marks);
     appendPlan(plan, batch.plan);
     if (phase === 'put') scannedMarks.push(...batch.marks);
-    after = batch.isWhole ? page.next : batch.marks.at(-1)?.pid;
-    const isPhaseDone = batch.isWhole && page.next === undefined;
+    after = batch.isComplete ? page.next : batch.marks.at(-1)?.pid;
+    const isPhaseDone = batch.isComplete && page.next === undefined;
     if (isPhaseDone && phase === 'put')
       return { clock, at: start.at, plan, marks: scannedMarks, next: undefined };
     if (isPhaseDone) [phase, after] = ['put', undefined];
@@ -105,17 +105,17 @@ function takeUpTo(
   at: number,
   phase: PartStart['phase'],
   marks: readonly VersionMetadata[],
-): { plan: ScopePlan; marks: readonly VersionMetadata[]; isWhole: boolean } {
+): { plan: ScopePlan; marks: readonly VersionMetadata[]; isComplete: boolean } {
   const plan = emptyPlan();
   const takenMarks: VersionMetadata[] = [];
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
     const pillarPlan = filterByPhase(phase, planScope(pillarenv, at, versions));
     if (countChanges(plan) + countChanges(pillarPlan) > limit)
-      return { plan, marks: takenMarks, isWhole: false };
+      return { plan, marks: takenMarks, isComplete: false };
     appendPlan(plan, pillarPlan);
     takenMarks.push(...versions);
   }
-  return { plan, marks: takenMarks, isWhole: true };
+  return { plan, marks: takenMarks, isComplete: true };
 }
 
 function filterByPhase(phase: PartStart['phase'], plan: ScopePlan): ScopePlan {

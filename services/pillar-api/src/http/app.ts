@@ -61,7 +61,7 @@ declare module 'fastify' {
     problemCode: ErrorCode | undefined;
     problemReason: string | undefined;
     /** The bytes of a body that could not be parsed. */
-    unparsed: Buffer | undefined;
+    unparsedBody: Buffer | undefined;
     outcome: WriteOutcome | undefined;
   }
   interface FastifyContextConfig {
@@ -82,7 +82,7 @@ export type AppOptions = {
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
-  /** Set for the `events` role, which lacks most routes. */
+  /** Set for the `telemetry` role, which lacks most routes. */
   isForEvents?: boolean;
   /** The liveness, readiness and metrics routes. */
   opsRoutes: readonly OpsRoute[];
@@ -92,7 +92,7 @@ export type AppOptions = {
   audit: AuditPlugin;
   /** Proxies whose X-Forwarded-For header is trusted. */
   trustedProxies: string | undefined;
-  events: Telemetry;
+  telemetry: Telemetry;
   requestBudgetMs: number;
 };
 
@@ -111,7 +111,7 @@ export function createApp(options: AppOptions): FastifyInstance {
     trustProxy: options.trustedProxies ?? false,
     routerOptions: { maxParamLength: 1024 },
     http: { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, requireHostHeader: false },
-    frameworkErrors: (error, request, reply) => unrouted.take(app, error, request.raw, reply.raw),
+    frameworkErrors: (error, request, reply) => unrouted.reroute(app, error, request.raw, reply.raw),
     clientErrorHandler: rejectMalformedRequest,
   });
   listenForUnrouted(app, unrouted);
@@ -121,7 +121,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   const toNoRouteError = (request: FastifyRequest, reply: FastifyReply) =>
     noRouteError(
       app,
-      unrouted.reasonOf(request) ?? (options.isForEvents ? wrongRoleError() : undefined),
+      unrouted.getReason(request) ?? (options.isForEvents ? wrongRoleError() : undefined),
       request,
       reply,
     );
@@ -184,7 +184,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.addHook('onResponse', async (request, reply) => {
     const { method, id, routeOptions, startedMs } = request;
     const durationMs = performance.now() - startedMs;
-    options.events.answered({
+    options.telemetry.requestAnswered({
       method,
       route: routeOptions.url ?? 'none',
       status: reply.statusCode,
@@ -211,7 +211,7 @@ function acceptJsonOnly(app: FastifyInstance): void {
     { parseAs: 'buffer' },
     async (request: FastifyRequest, body: Buffer) => {
       const { 'content-type': type, 'content-encoding': encoding } = request.headers;
-      if (request.routeOptions.config.onRefused !== undefined) request.unparsed = body;
+      if (request.routeOptions.config.onRefused !== undefined) request.unparsedBody = body;
       if (!isJsonBody(type, encoding)) {
         throw new ColonnadeError(
           'unsupported_media_type',
@@ -265,7 +265,7 @@ function authorize(request: FastifyRequest): void {
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
   const { permissions, access } = request.principal;
-  const grantedPermissions = scope === 'estate' ? access.whole : permissions;
+  const grantedPermissions = scope === 'estate' ? access.estateWide : permissions;
   if (access.inventoriesOf !== undefined && !grantedPermissions.has(permission))
     throw createInventoryOnlyError(access.inventoriesOf);
   const isScoped = permissions.has(permission);
@@ -339,7 +339,7 @@ function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymou
     url: route.path,
     config: { permission: isPublic ? 'anonymous' : 'metrics:read', scope: 'none' },
     handler: async (_request, reply) => {
-      const response = await route.answer();
+      const response = await route.respond();
       reply
         .code(response.status)
         .header('content-type', response.contentType)
@@ -357,14 +357,14 @@ function isUnroutedMethodError(error: unknown, { is404 }: FastifyRequest): boole
 
 /** Sets up the problem response for an error, and returns its body. */
 function respondWithError(
-  { denials, events }: AppOptions,
+  { denials, telemetry }: AppOptions,
   cause: unknown,
   request: FastifyRequest,
   reply: FastifyReply,
 ): string {
   const error = limitDenials(
     denials,
-    events,
+    telemetry,
     fromHttpError(cause, request.routeOptions.config.sizeHint),
     request,
     reply,
@@ -373,8 +373,8 @@ function respondWithError(
   request.problemReason = error.reason;
   if (HTTP_PROBLEMS[error.code].status >= 500) {
     const message = `${request.method} ${request.routeOptions.url ?? 'none'}: ${error.message}`;
-    events.serverError(new ColonnadeError(error.code, message, { cause: error }));
+    telemetry.serverError(new ColonnadeError(error.code, message, { cause: error }));
   }
-  if (error.code === 'internal') events.faulted({ requestId: request.id, error: cause });
+  if (error.code === 'internal') telemetry.requestFailed({ requestId: request.id, error: cause });
   return writeProblem(reply, error, request.id);
 }

@@ -59,13 +59,13 @@ export function createApiAuditPlugin(deps: {
   const { auditor, watch, mode, store } = deps;
   return createAuditPlugin({
     auditor,
-    watch,
+    telemetry: watch,
     mode,
-    userOf: ({ principal }) =>
+    getUser: ({ principal }) =>
       principal === undefined ? ANONYMOUS : { username: principal.sub, groups: getGroups(principal) },
-    bodyOf: (request) => (request.body as ParsedBody | undefined)?.tree,
+    getBody: (request) => (request.body as ParsedBody | undefined)?.tree,
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
-    outcomeOf: describeOutcome,
+    getOutcome: describeOutcome,
     // A full audit stream blocks all changes, so denials must not fill it. A single record summarizes them instead.
     isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),

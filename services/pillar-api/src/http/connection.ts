@@ -19,21 +19,21 @@ const UNMATCHED_PATH = '/nowhere';
  */
 export type UnroutedHandler = {
   /** Fastify calls this when it cannot decode a path or an ID is too long. */
-  take(app: FastifyInstance, error: unknown, raw: IncomingMessage, response: ServerResponse): void;
+  reroute(app: FastifyInstance, error: unknown, raw: IncomingMessage, response: ServerResponse): void;
   /** Returns the reason that a request was rerouted, or undefined for an ordinary request. */
-  reasonOf(request: FastifyRequest): ColonnadeError | undefined;
+  getReason(request: FastifyRequest): ColonnadeError | undefined;
 };
 
 export function createUnroutedHandler(): UnroutedHandler {
   const reasons = new WeakMap<IncomingMessage, ColonnadeError>();
   return {
-    take(app, error, raw, response) {
+    reroute(app, error, raw, response) {
       reasons.set(raw, fromHttpError(error));
       // Save the original URL where Fastify's `request.originalUrl` looks for it.
       Object.assign(raw, { originalUrl: raw.url, url: UNMATCHED_PATH });
       app.routing(raw, response);
     },
-    reasonOf: ({ raw }) => reasons.get(raw),
+    getReason: ({ raw }) => reasons.get(raw),
   };
 }
 
@@ -49,7 +49,12 @@ export function listenForUnrouted(app: FastifyInstance, unrouted: UnroutedHandle
     // Node no longer handles errors on this connection, and will not close it.
     socket.on('error', () => socket.destroy());
     response.on('finish', () => socket.destroySoon());
-    unrouted.take(app, new ColonnadeError('method_not_allowed', 'pillar-api is not a proxy'), raw, response);
+    unrouted.reroute(
+      app,
+      new ColonnadeError('method_not_allowed', 'pillar-api is not a proxy'),
+      raw,
+      response,
+    );
   });
 }
 

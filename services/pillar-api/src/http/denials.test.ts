@@ -49,11 +49,11 @@ test('a minute is reported when it ends, even if no further denial arrives', asy
   const { clock, reports, limit, tries } = setUp(1);
   tries('a', 2);
   clock.nowMs += 59_999;
-  await limit.closeIfOver();
+  await limit.flushIfDue();
   assert.equal(reports.length, 0);
   clock.nowMs += 1;
-  await limit.closeIfOver();
-  await limit.closeIfOver();
+  await limit.flushIfDue();
+  await limit.flushIfDue();
   assert.deepEqual(reports, [{ total: 1, sources: new Map([['a', 1]]) }]);
 });
 

@@ -18,7 +18,7 @@ export type DenialLimit = AsyncDisposable & {
    * Reports the current minute if it has ended. A job calls this, because there may be no further denial to trigger the
    * report.
    */
-  closeIfOver(): Promise<void>;
+  flushIfDue(): Promise<void>;
 };
 
 /** The denials in one minute that got no audit record of their own. */
@@ -59,7 +59,7 @@ export function createDenialLimit(options: {
       if (count <= perMinute) return undefined;
       return Math.max(1, Math.ceil((windowEndsMs - now) / 1000));
     },
-    async closeIfOver() {
+    async flushIfDue() {
       if (nowMs() >= windowEndsMs) await flush();
     },
     [Symbol.asyncDispose]: flush,

@@ -11,7 +11,7 @@ type IdempotentRequest = Pick<
 >;
 
 /** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
-type IdempotentWrite = { result: WriteResult; kept: Value };
+type IdempotentWrite = { result: WriteResult; replayData: Value };
 /** Builds the idempotency row for the write's transaction, or returns undefined if the request has no key. */
 type BuildReplayRow = (replayData: Value) => SavedResponseDraft | undefined;
 
@@ -29,14 +29,14 @@ export type Idempotency = {
 };
 
 export function createIdempotency(
-  store: Pick<EstateStore, 'findIdempotent'>,
+  store: Pick<EstateStore, 'findSavedResponse'>,
   kms: Pick<Kms, 'mac'>,
 ): Idempotency {
   const inFlight = new Set<string>();
   return {
     async once(request, route, write, buildResponse) {
       if (request.idempotencyKey === undefined) {
-        const { result, kept: replayData } = await write(() => undefined);
+        const { result, replayData } = await write(() => undefined);
         return { ...(await buildResponse(replayData, result.clock.tick)), replayed: false };
       }
       const scope = hashKeyScope(request.principal.sub, route, request.idempotencyKey);
@@ -62,18 +62,18 @@ export function createIdempotency(
 }
 
 async function writeOrReplay<A extends object>(
-  store: Pick<EstateStore, 'findIdempotent'>,
+  store: Pick<EstateStore, 'findSavedResponse'>,
   key: { scope: string; fingerprint: string },
   write: (buildReplayRow: BuildReplayRow) => Promise<IdempotentWrite>,
   buildResponse: (replayData: Value, tick: number) => Promise<A>,
 ): Promise<A & { replayed: boolean }> {
-  const existing = await store.findIdempotent(key.scope);
+  const existing = await store.findSavedResponse(key.scope);
   if (existing !== undefined) {
     if (existing.fingerprint !== key.fingerprint) throw mismatchError();
     return { ...(await buildResponse(existing.response, existing.tick)), replayed: true };
   }
   const expiresAtMs = Date.now() + LIMITS.idempotencyKeepMs;
-  const { result, kept: replayData } = await write((response) => ({ ...key, response, expiresAtMs }));
+  const { result, replayData } = await write((response) => ({ ...key, response, expiresAtMs }));
   // Another process got there first, so replay its response.
   if (result.replayed) return { ...(await buildResponse(result.response, result.tick)), replayed: true };
   return { ...(await buildResponse(replayData, result.clock.tick)), replayed: false };

@@ -11,7 +11,7 @@ import type { HandlerInput, HandlerResult } from './route.ts';
 /** A kind of record that the API lists, shows, changes and deletes. */
 type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   /** The noun for error messages, such as `service` in "there is no such service". */
-  what: string;
+  noun: string;
   find: (params: P) => Promise<R | undefined>;
   view: (record: R, incarnation: string) => V;
   /**
@@ -27,7 +27,7 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
    * For records that may be large: returns the cursor after a record, and the part of the record that counts toward the
    * page size.
    */
-  large?: { cursorOf: (record: R) => string; shown: (record: R) => Value };
+  large?: { getCursor: (record: R) => string; getSizedValue: (record: R) => Value };
 };
 
 type RecordRequest<P> = Pick<
@@ -47,13 +47,13 @@ type PageReader<R> = (
 /** Shared permission checks, ETag handling and paging for the handlers of every kind of record. */
 export function createRecordHandlers<P, R extends { tick: number }, V extends { etag: string }>(
   estate: Estate,
-  { what, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
+  { noun, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
 ) {
   /** @throws ColonnadeError `not_found` | `forbidden` */
   const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
     const record = await read(params);
     if (record === undefined)
-      throw new ColonnadeError('not_found', `there is no such ${what}`, missingRecordOptions(what));
+      throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordOptions(noun));
     if (target !== undefined) await requirePermissionOn(principal, permission, target(record));
     return record;
   };
@@ -86,8 +86,8 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
             options,
             (chunk) => readPage(chunk, isVisible),
             isVisible,
-            large.cursorOf,
-            large.shown,
+            large.getCursor,
+            large.getSizedValue,
           );
     const incarnation = await estate.incarnation();
     const items = rows.filter(isVisible).map((record) => view(record, incarnation));

@@ -49,7 +49,7 @@ export function runRefusalHandler(
     );
 }
 
-function getBodyText({ body, unparsed }: FastifyRequest): string {
+function getBodyText({ body, unparsedBody }: FastifyRequest): string {
   const parsed = body as ParsedBody | undefined;
-  return parsed === undefined ? (unparsed?.toString('utf8') ?? '') : stringifyCanonical(parsed.tree);
+  return parsed === undefined ? (unparsedBody?.toString('utf8') ?? '') : stringifyCanonical(parsed.tree);
 }

@@ -11,7 +11,7 @@ import { isRetiredToken } from './retired-token.ts';
 type Deps = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
   file: string | undefined;
-  events: Pick<Telemetry, 'bootstrapped'>;
+  telemetry: Pick<Telemetry, 'bootstrapped'>;
 };
 
 const KMS_TIMEOUT_MS = 5000;
@@ -74,7 +74,10 @@ function findToken(file: string): ReturnType<typeof readToken> | undefined {
   }
 }
 
-async function register({ store, events }: Deps, { id, token }: ReturnType<typeof readToken>): Promise<void> {
+async function register(
+  { store, telemetry }: Deps,
+  { id, token }: ReturnType<typeof readToken>,
+): Promise<void> {
   const nowMs = Date.now();
   const record = {
     id,
@@ -89,7 +92,7 @@ async function register({ store, events }: Deps, { id, token }: ReturnType<typeo
   const mutations = [{ kind: 'token.put', expect: 'absent', record }] as const;
   try {
     await store.write({ mutations, events: [], by: BOOTSTRAP_SUB, atMs: nowMs });
-    events.bootstrapped({ tokenId: id });
+    telemetry.bootstrapped({ tokenId: id });
   } catch (error) {
     // Another process on the same store got there first.
     if (!(error instanceof ColonnadeError && error.code === 'already_exists')) throw error;

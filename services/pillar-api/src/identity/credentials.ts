@@ -8,7 +8,7 @@ import type { Kms } from '../kms/kms.ts';
 import { readClock, recordMinionEvidence } from '../minions/states/record.ts';
 import type { Telemetry } from '../telemetry.ts';
 
-type Store = Pick<EstateStore, 'snapshot' | 'noteMinions' | 'getCredentials'>;
+type Store = Pick<EstateStore, 'snapshot' | 'recordMinionEvidence' | 'getCredentials'>;
 type CredentialNote = NonNullable<MinionEvidence['credentials']>[number];
 export type Credential = Omit<CredentialNote, 'master' | 'service'>;
 

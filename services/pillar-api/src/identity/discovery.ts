@@ -10,9 +10,9 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
   return [
     {
       path: '/.well-known/openid-configuration',
-      answer: () =>
+      respond: () =>
         buildPublicResponse(async () => {
-          const { issuer, keys: published } = await keys.published();
+          const { issuer, keys: published } = await keys.getPublishedKeys();
           const algorithms = new Set(['EdDSA', 'ES256', ...published.map(({ alg }) => alg)]);
           return {
             issuer,
@@ -26,9 +26,9 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
     },
     {
       path: '/.well-known/jwks.json',
-      answer: () =>
+      respond: () =>
         buildPublicResponse(
-          async () => ({ keys: (await keys.published()).keys }),
+          async () => ({ keys: (await keys.getPublishedKeys()).keys }),
           'application/jwk-set+json',
         ),
     },

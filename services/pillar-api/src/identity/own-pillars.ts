@@ -80,9 +80,12 @@ function checkSize(rows: readonly PillarRecord[]): void {
 function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
   if (readOutline(row.value) !== undefined) {
     const key = { name: row.name, strategy: 'whole', layers: [row] } as const;
-    const resolver = createOutlineResolver(() => key, { facts: buildMinionFacts('', ''), opened: decrypted });
+    const resolver = createOutlineResolver(() => key, {
+      facts: buildMinionFacts('', ''),
+      plaintexts: decrypted,
+    });
     const { value } = resolver.resolve(row.name);
-    if (resolver.faults[0] !== undefined) throw toResolveError(resolver.faults[0]);
+    if (resolver.problems[0] !== undefined) throw toResolveError(resolver.problems[0]);
     return value;
   }
   const value = decrypted.get(row);

@@ -15,7 +15,7 @@ test('a token that an admin deleted before the retirement stays deleted, even wh
   await writeFile(file, `col_deleted0_${'a'.repeat(43)}`, { mode: 0o600 });
   const twoProcesses = [retireBootstrapTokens(store), retireBootstrapTokens(store)];
   assert.deepEqual(await Promise.all(twoProcesses), [[], []]);
-  await registerFirstAdmin({ store, file, events: { bootstrapped() {} } });
+  await registerFirstAdmin({ store, file, telemetry: { bootstrapped() {} } });
   assert.equal(await store.getToken('deleted0'), undefined);
 });
 
@@ -24,11 +24,11 @@ test('a bootstrap token that another process has registered is refused after the
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.db') });
   const [file, token] = [path.join(dir.path, 'token'), `col_revived0_${'a'.repeat(43)}`];
   await writeFile(file, token, { mode: 0o600 });
-  await registerFirstAdmin({ store, file, events: { bootstrapped() {} } });
+  await registerFirstAdmin({ store, file, telemetry: { bootstrapped() {} } });
   const workloads = { authenticate: async () => undefined } as unknown as Authenticator['workloads'];
   const authenticateToken = (isBootstrapRetired: boolean) =>
     authenticate(
-      { store, oidc: undefined, workloads, noteUse() {}, isBootstrapRetired },
+      { store, oidc: undefined, workloads, recordUse() {}, isBootstrapRetired },
       { authorization: `Bearer ${token}` },
       Date.now(),
     );

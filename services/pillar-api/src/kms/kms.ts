@@ -55,7 +55,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { assertItemCount, requireDecryptable, toWireContext } from './kms-check.ts';
 
 /** A caller that can sign grants with its own API token. */
-type Granter = Pick<Principal, 'granted'>;
+type Granter = Pick<Principal, 'withGrant'>;
 
 /** An encrypted value that is moving to another context. */
 export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
@@ -84,7 +84,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     message: RequestWithoutGrant<Req>,
     call: CallContext,
   ): Promise<z.output<Res>> {
-    return send(endpoint, (await granter.granted(endpoint, message)) as z.output<Req>, call);
+    return send(endpoint, (await granter.withGrant(endpoint, message)) as z.output<Req>, call);
   }
   const check = (message: z.output<typeof kmsCheck.request>, call: CallContext) =>
     send(kmsCheck, message, call);

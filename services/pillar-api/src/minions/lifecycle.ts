@@ -17,7 +17,7 @@ import { waitForHooks } from '../estate/wait-for-hooks.ts';
 /** The extra steps involved in registering and deleting a minion. */
 export type MinionLifecycle = {
   /** Returns the facts from the minion's inventory, if it has one. */
-  factsOf(master: string, id: string): Promise<InventoryFacts | undefined>;
+  readFacts(master: string, id: string): Promise<InventoryFacts | undefined>;
   /**
    * Runs the `node-pre-deletion` hooks. If this throws, nothing is deleted.
    * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
@@ -32,12 +32,12 @@ export function createMinionLifecycle(
   bus: Pick<Bus, 'request'>,
   hooks: (typeof DELETION_HOOKS)[number],
 ): MinionLifecycle {
-  const readFacts: MinionLifecycle['factsOf'] = async (master, id) => {
+  const readFacts: MinionLifecycle['readFacts'] = async (master, id) => {
     const inventory = await store.getInventory(master, id);
     return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
   };
   return {
-    factsOf: readFacts,
+    readFacts,
     async beforeDeletion(minion, author, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;

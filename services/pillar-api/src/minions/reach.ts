@@ -97,7 +97,7 @@ export async function includeDescendants(
   store: Pick<Store, 'listCollections'>,
   ids: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  return ids.length === 0 ? new Set() : indexCollections(await store.listCollections()).withAllBelow(ids);
+  return ids.length === 0 ? new Set() : indexCollections(await store.listCollections()).withDescendants(ids);
 }
 
 /** Returns the collection through which a minion gets the pillar. If there are several, the one applied last wins. */

@@ -30,14 +30,14 @@ export const REGISTRAR = 'pillar-merger';
 export function registerMinionRoute(deps: {
   estate: Estate;
   keys: KeySet;
-  lifecycle: Pick<MinionLifecycle, 'factsOf'>;
+  lifecycle: Pick<MinionLifecycle, 'readFacts'>;
   auditor: Auditor;
-  events: Telemetry;
+  telemetry: Telemetry;
   /** See the settings of the same names. */
   minionsPerMaster: number;
   minionsPerMinute: number;
 }): Route {
-  const { estate, keys, lifecycle, auditor, events, minionsPerMaster: maxOfMaster } = deps;
+  const { estate, keys, lifecycle, auditor, telemetry, minionsPerMaster: maxOfMaster } = deps;
   const { minionsPerMinute: perMinute } = deps;
   // Anyone with a master's token could make up any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
@@ -51,7 +51,7 @@ export function registerMinionRoute(deps: {
         throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
       }
       if (!register) {
-        const facts = await lifecycle.factsOf(masterId, id);
+        const facts = await lifecycle.readFacts(masterId, id);
         return {
           collections: [...(await findRuleMemberships(estate.store, { master: masterId, id, facts }))],
         };
@@ -70,7 +70,7 @@ export function registerMinionRoute(deps: {
           actor: createNamedActor(REGISTRAR),
           mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
         });
-        events.minionRegistered({ master: masterId, minionId: id });
+        telemetry.minionRegistered({ master: masterId, minionId: id });
       } catch (error) {
         // `already_exists` just means that two requests for the same new minion raced.
         if (!(error instanceof ColonnadeError && error.code === 'already_exists')) {
@@ -105,7 +105,7 @@ function toAuditFailure(error: unknown): { code: number; reason: string } {
  */
 export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, keys: KeySet) {
   const verify = createMasterVerifier({
-    findKey: keys.findOfMasters,
+    findKey: keys.findMasterKey,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
   });
   return async (token: string, id: string): Promise<MasterRecord> => {

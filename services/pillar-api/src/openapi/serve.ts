@@ -25,12 +25,12 @@ export function openApiRoutes(): readonly OpsRoute[] {
   let document: string | undefined;
   const pageRoutes = PAGE_FILES.map(({ path, file, contentType }) => {
     const body = readFileSync(new URL(`docs-page/${file}`, import.meta.url), 'utf8');
-    return { path, answer: () => ({ status: 200, contentType, body, headers: PAGE_HEADERS }) };
+    return { path, respond: () => ({ status: 200, contentType, body, headers: PAGE_HEADERS }) };
   });
   return [
     {
       path: '/openapi.json',
-      answer: () => {
+      respond: () => {
         document ??= JSON.stringify(buildOpenApi());
         return { status: 200, contentType: 'application/json; charset=utf-8', body: document };
       },

@@ -21,7 +21,7 @@ export function shareSchemas(
   }
   for (const { responses } of Object.values(document.paths).flatMap((methods) => Object.values(methods)))
     for (const schema of Object.values(responses).map(getJsonSchema))
-      if (schema !== undefined && registry.of(schema) === undefined) nameResponse(registry, schema);
+      if (schema !== undefined && registry.findName(schema) === undefined) nameResponse(registry, schema);
 
   const schemas: Record<string, object> = {};
   for (const [name, schema] of [...registry.schemas].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -47,7 +47,7 @@ class SchemaRegistry {
       if (!this.#names.has(key)) this.#names.set(key, name);
   }
 
-  of(schema: OpenApiSchema): string | undefined {
+  findName(schema: OpenApiSchema): string | undefined {
     const canHaveName = schema.properties ?? schema.enum ?? schema.anyOf ?? schema.oneOf;
     return this.#names.get(schema) ?? (canHaveName && this.#names.get(toShapeKey(schema)));
   }
@@ -75,7 +75,7 @@ function nameResponse(registry: SchemaRegistry, response: OpenApiSchema): void {
     return;
   }
   const { items, next_cursor } = response.properties ?? {};
-  const item = next_cursor && items?.items && registry.of(items.items);
+  const item = next_cursor && items?.items && registry.findName(items.items);
   if (item !== undefined && !registry.schemas.has(`${item}Page`)) registry.add(`${item}Page`, response);
 }
 
@@ -91,7 +91,7 @@ function isVariant(record: OpenApiSchema, { required = [], properties = {} }: Op
 function replaceWithRefs(registry: SchemaRegistry, parent: object): object {
   const toRef = (member: unknown): unknown => {
     if (typeof member !== 'object' || member === null) return member;
-    const name = registry.of(member);
+    const name = registry.findName(member);
     if (name === undefined) return replaceWithRefs(registry, member);
     const { description }: OpenApiSchema = member;
     return { ...schemaRef(name), ...(description !== undefined && { description }) };

@@ -20,7 +20,7 @@ export type AfterCommitDeps = {
   /** Wakes the jobs. A bulk change does not list all of its mutations. */
   onWritten(mutations: readonly Mutation[], isBulk: boolean): void;
   /** Asks the background job to finish updating rule-based memberships. */
-  onUnsettled(): void;
+  onReconcileFailed(): void;
 };
 
 const PROPOSAL_AUDIT_KINDS = new Set([
@@ -42,7 +42,7 @@ export async function runAfterCommit(
   deps.onWritten(change.bulk ? [] : withRuleMemberships(outcome).mutations, change.bulk !== undefined);
   if (!ENTRY_POINTS[change.door].isAutomatic) recordWriteResult(change);
   auditChanges(change, outcome);
-  await reconcile(estate, change, outcome).catch(deps.onUnsettled);
+  await reconcile(estate, change, outcome).catch(deps.onReconcileFailed);
 }
 
 function recordWriteResult({ actor, proposal }: ChangeRequest): void {

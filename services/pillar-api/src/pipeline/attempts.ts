@@ -9,7 +9,7 @@ import { getEntryPointRules } from './doors.ts';
 import { deletesCollection } from './stage.ts';
 import type { RetryLocks } from './turns.ts';
 
-type Deps = { clock: ClockCache; turns: RetryLocks; maxMutations: number };
+type Deps = { clock: ClockCache; retryLocks: RetryLocks; maxMutations: number };
 
 const MAX_ATTEMPTS = 20;
 const RETRY_BUDGET_MS = 60_000;
@@ -17,7 +17,7 @@ const RETRY_BUDGET_MS = 60_000;
 const DEFER_FROM_ATTEMPT = 5;
 
 export function startAttempts(
-  { clock, turns, maxMutations }: Deps,
+  { clock, retryLocks, maxMutations }: Deps,
   changeSource: Parameters<Estate['submit']>[0],
 ) {
   const deadlineMs = performance.now() + RETRY_BUDGET_MS;
@@ -51,13 +51,13 @@ export function startAttempts(
       write: (change: ChangeRequest, outcome: ChangeOutcome) => Promise<CommittedWrite>,
     ): Promise<CommittedWrite | undefined> {
       const { basis } = outcome;
-      if (basis !== undefined && lock === undefined) await turns.giveWay(basis);
+      if (basis !== undefined && lock === undefined) await retryLocks.waitForConflicts(basis);
       const committed = shouldDeferMemberships(change, outcome)
         ? { ...outcome, ruled: buildMembershipWrite([]) }
         : outcome;
       try {
         const result = await write(change, committed);
-        clock.note(result.clock);
+        clock.record(result.clock);
         lock?.[Symbol.dispose]();
         return result;
       } catch (error) {
@@ -70,7 +70,7 @@ export function startAttempts(
           : canRetryUnchanged(change, committed, error);
         if (!canRetry || attemptCount >= MAX_ATTEMPTS || performance.now() > deadlineMs) throw error;
         if (basis === undefined || !isRaceError(error)) return undefined;
-        lock ??= await turns.take(basis);
+        lock ??= await retryLocks.acquire(basis);
         await clock.read();
         return undefined;
       }

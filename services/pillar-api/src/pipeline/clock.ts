@@ -7,9 +7,9 @@ import { readChanges } from '../estate/read-snapshot.ts';
  */
 export type ClockCache = {
   /** Returns the cached clock, reading the store only on the first call. */
-  recall(): Promise<Clock>;
+  getCached(): Promise<Clock>;
   read(): Promise<Clock>;
-  note(clock: Clock): void;
+  record(clock: Clock): void;
 };
 
 export function createClockCache(store: Pick<EstateStore, 'snapshot'>): ClockCache {
@@ -22,5 +22,5 @@ export function createClockCache(store: Pick<EstateStore, 'snapshot'>): ClockCac
     record(clock);
     return clock;
   };
-  return { note: record, read, recall: async () => cached ?? (await read()) };
+  return { record, read, getCached: async () => cached ?? (await read()) };
 }

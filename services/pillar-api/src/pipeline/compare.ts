@@ -30,7 +30,7 @@ export type EffectDeps = {
 /** The result of comparing minions. `clock` is read before any of the compared data. */
 type MinionComparison = {
   effects: Effects | undefined;
-  coverageOf?: CoverageLookup | undefined;
+  getCoverage?: CoverageLookup | undefined;
   warnings: MergeWarning[];
   clock: Clock;
   dependencies: PillarDependencies | undefined;
@@ -60,7 +60,7 @@ export async function compareMinions(
     showsEffects
       ? verdicts.schemas !== 'skip'
       : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
-  let clock = await deps.clock.recall();
+  let clock = await deps.clock.getCached();
   let [firstBroken, checksSchemas] = [await canBreakReferences(), await canBreakSchemas()];
   let dependencies: PillarDependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
@@ -79,7 +79,7 @@ export async function compareMinions(
     getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
-  const schemaOptions = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
+  const schemaOptions = checksSchemas ? { schemas, onlyViolations: !showsEffects && !firstBroken } : {};
   const effects = await findEffects(store, references, mutations, {
     compatibility,
     firstBroken,
@@ -92,7 +92,7 @@ export async function compareMinions(
   });
   // A comparison that looks only for schema violations may come across broken references, too.
   const relevantEffects = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
-  return { effects: relevantEffects, coverageOf: getCoverage, warnings, clock, dependencies };
+  return { effects: relevantEffects, getCoverage, warnings, clock, dependencies };
 }
 
 /** The stores that have had an outline. Asking again could only save a read of the cache. */

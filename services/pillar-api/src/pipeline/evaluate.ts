@@ -106,16 +106,16 @@ export async function checkMinions(
   const isDenied = principal !== undefined && !(await canBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
-  const { effects, coverageOf, warnings, ...comparison } = await compareMinions(
+  const { effects, getCoverage, warnings, ...comparison } = await compareMinions(
     deps,
     { ...change, ...fullWrite },
     verdicts,
   );
   const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects });
   const results = await runChangeChecks(deps, 'minions', subject, verdicts);
-  if (change.warnsAmong !== undefined && outcome.faults.length + results.faults.length === 0)
+  if (change.warningScopes !== undefined && outcome.faults.length + results.faults.length === 0)
     await findEffects(deps.store, deps.references, fullWrite.mutations, {
-      among: change.warnsAmong,
+      minionScopes: change.warningScopes,
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
@@ -123,7 +123,7 @@ export async function checkMinions(
   return {
     ...outcome,
     effects,
-    coverageOf,
+    getCoverage,
     faults: [...outcome.faults, ...(isDenied ? results.faults.map(toForceDenial) : results.faults)],
     warnings: [...outcome.warnings, ...warnings, ...results.warnings],
     isForced: actor.force && verdicts.references !== 'refuse',

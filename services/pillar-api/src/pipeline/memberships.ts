@@ -59,17 +59,17 @@ export async function completeMemberships(
   if (bulk && changedRules.size === 0 && !ruleSet.hasRules) return unchanged;
   const matchedAt = changedRules.size === 0 ? undefined : (await readChanges(store)).clock;
 
-  const { stored, written, factsOf } = await readMutatedMinions(store, mutations);
+  const { stored, written, factsByKey } = await readMutatedMinions(store, mutations);
   const matches: NonNullable<ChangeOutcome['matches']>[number][] = [];
   const changes: ReturnType<typeof matchRules>[] = [];
   const match = (candidate: MinionWithFacts) => {
     const matched = matchRules(candidate, ruleSet);
     if (showsMatches)
-      matches.push({ minion: matched.minion, held: matched.held, collections: matched.collections });
+      matches.push({ minion: matched.minion, held: matched.matchedIds, collections: matched.collections });
     if (changesMemberships(matched)) changes.push(matched);
   };
   for (const [key, minion] of new Map([...stored, ...written]))
-    if (minion !== undefined) match({ minion, facts: factsOf.get(key) });
+    if (minion !== undefined) match({ minion, facts: factsByKey.get(key) });
   for await (const candidate of readAffectedMinions(store, showsMatches ? after : changedRules))
     if (!stored.has(formatMinionKey(candidate.minion))) match(candidate);
   if (bulk) return { ...unchanged, matchedAt, ruled: buildMembershipWrite(changes) };
@@ -83,7 +83,7 @@ export async function completeMemberships(
     return { ...mutation, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): [string, MinionChange] => {
-    const [ruleCollections, facts] = [byRule.get(key), factsOf.get(key)];
+    const [ruleCollections, facts] = [byRule.get(key), factsByKey.get(key)];
     const { byRule: _, ...rest } = minion ?? {};
     const joined = minion &&
       ruleCollections && { ...rest, ...joinMemberships(getExplicitCollections(minion), ruleCollections) };
@@ -125,5 +125,5 @@ async function readMutatedMinions(store: Store, mutations: readonly Mutation[]) 
   for await (const batch of batchKeys(keys.difference(inventories)))
     for (const [key, inventory] of await store.pickInventories(batch))
       if (inventory !== undefined) factsByKey.set(key, decodeTree(zInventoryFacts, inventory.facts));
-  return { stored, written: computeWrittenMinions(mutations, stored), factsOf: factsByKey };
+  return { stored, written: computeWrittenMinions(mutations, stored), factsByKey };
 }

@@ -94,7 +94,7 @@ async function openEstate(...changes: ChangeRequest[]) {
     lifecycle,
     checkSyntax: async () => {},
     onWritten() {},
-    onUnsettled() {},
+    onReconcileFailed() {},
   };
   const estate = createEstate({
     ...(stubs as unknown as Parameters<typeof createEstate>[0]),

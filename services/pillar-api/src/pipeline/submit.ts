@@ -23,7 +23,7 @@ type Deps = Omit<GatedCommitDeps & AfterCommitDeps, 'clock'> & {
 
 export function createEstate(baseDeps: Deps): Estate {
   const { store } = baseDeps;
-  const deps = { ...baseDeps, clock: createClockCache(store), turns: createRetryLocks() };
+  const deps = { ...baseDeps, clock: createClockCache(store), retryLocks: createRetryLocks() };
 
   const submit: Estate['submit'] = async (changeSource) => {
     using attempts = startAttempts(deps, changeSource);

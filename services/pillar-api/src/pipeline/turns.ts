@@ -7,21 +7,21 @@ import { invalidatesBasis } from './claims.ts';
  */
 export type RetryLocks = {
   /** Waits for earlier conflicting turns. Dispose of the result to end the turn. */
-  take(basis: WriteBasis): Promise<Disposable>;
+  acquire(basis: WriteBasis): Promise<Disposable>;
   /** Waits for any turns that a commit with this basis would invalidate. */
-  giveWay(basis: WriteBasis): Promise<void>;
+  waitForConflicts(basis: WriteBasis): Promise<void>;
 };
 
 export function createRetryLocks(): RetryLocks {
-  const locks = new Set<{ basis: WriteBasis; ended: Promise<void> }>();
+  const locks = new Set<{ basis: WriteBasis; released: Promise<void> }>();
   const waitFor = async (conflicts: (other: WriteBasis) => boolean) => {
-    await Promise.all([...locks].filter((lock) => conflicts(lock.basis)).map(({ ended }) => ended));
+    await Promise.all([...locks].filter((lock) => conflicts(lock.basis)).map(({ released }) => released));
   };
   return {
-    async take(basis) {
+    async acquire(basis) {
       const earlier = waitFor((other) => invalidatesBasis(basis, other) || invalidatesBasis(other, basis));
       const { promise: released, resolve } = Promise.withResolvers<void>();
-      const lock = { basis, ended: released };
+      const lock = { basis, released };
       locks.add(lock);
       await earlier;
       return {
@@ -31,6 +31,6 @@ export function createRetryLocks(): RetryLocks {
         },
       };
     },
-    giveWay: (basis) => waitFor((other) => invalidatesBasis(basis, other)),
+    waitForConflicts: (basis) => waitFor((other) => invalidatesBasis(basis, other)),
   };
 }

@@ -7,7 +7,7 @@ import type { SchemaEngine } from '../schemas/schemas.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'findPillar'>;
-  schemas: Pick<SchemaEngine, 'check' | 'faultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
   caller: string;
 };
 
@@ -32,7 +32,7 @@ export async function checkPolicyDefinition(
   const stored = await store.findPillar(tgtType, tgtId, `technique/${definition.technique}`, pillarenv);
   const technique = stored && parsePolicyDefinition(stored.name, stored.value);
   if (typeof technique !== 'object' || technique.kind !== 'technique' || !technique.parameters) return;
-  const violations = await schemas.faultsOf(caller, technique.parameters, definition.parameters ?? {});
+  const violations = await schemas.findViolations(caller, technique.parameters, definition.parameters ?? {});
   if (violations.length === 0) return;
   const list = violations.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
   throw createFieldError('value.parameters', `do not fit the schema of the technique: ${list}`);

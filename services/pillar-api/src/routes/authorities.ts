@@ -19,7 +19,7 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
           },
         );
       const created = await kms.createAuthority(principal, { name, hosts, names }, call);
-      generator.ask();
+      generator.requestFullPass();
       return { body: toAuthorityView(created) };
     }),
     implement('GET /authorities', async ({ query, call }) => {

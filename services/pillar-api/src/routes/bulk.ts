@@ -22,7 +22,7 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
   let running = 0;
   // An export may contain a schema that would be refused if it were new, so check only that the schema runs.
   const checkStored: typeof schemas.check = async (caller, schema) =>
-    void (await schemas.faultsOf(caller, schema, null));
+    void (await schemas.findViolations(caller, schema, null));
   return [
     implementStreamed('POST /import', async ({ principal, actor, query, body, call }) => {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
@@ -46,7 +46,7 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
             principal,
             actor,
             confirm: query.confirm,
-            signal: body.left,
+            signal: body.disconnectSignal,
             showsEffects: query.effects === 'true',
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
@@ -61,7 +61,7 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
     // Secrets are exported encrypted or not at all, and only to a caller who may reveal them.
     implementStreamed('GET /export', async ({ principal, query }) => {
       const { format = 'yaml', secrets = 'sealed' } = query;
-      if (secrets === 'sealed') requirePermission(principal.access.whole, 'secret:reveal');
+      if (secrets === 'sealed') requirePermission(principal.access.estateWide, 'secret:reveal');
       const view = await estate.store.openView();
       const stream = Readable.from(exportEstate(view, { format, secrets }), { objectMode: false });
       const timer = setTimeout(

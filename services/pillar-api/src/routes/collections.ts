@@ -25,7 +25,7 @@ import { toCollectionView } from './views.ts';
 /** Routes for collections. Each tree has one owner, whose `sub` is part of the environments of its pillars. */
 export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly Route[] {
   const collections = createRecordHandlers(estate, {
-    what: 'collection',
+    noun: 'collection',
     find: ({ id }: { id: string }) => estate.store.getCollection(id),
     view: toCollectionView,
     target: ({ id }) => toScopeTarget(id),
@@ -63,7 +63,7 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
             .catch((error) => {
               throw toCreatePreconditionError(error, conditions);
             });
-          return { result, kept: replayData };
+          return { result, replayData };
         },
         async (replayData, tick) => {
           const record = replayData as unknown as Omit<CollectionRecord, 'tick' | 'parentId'> & {

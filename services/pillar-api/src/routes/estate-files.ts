@@ -24,7 +24,7 @@ import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
 import { buildBulkDeps, type RouteDeps } from './parts.ts';
 
-type Body = { stream: Readable; left: AbortSignal } | undefined;
+type Body = { stream: Readable; disconnectSignal: AbortSignal } | undefined;
 
 /** Routes for keeping the estate as files in git: pull, plan and apply. */
 export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
@@ -52,7 +52,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
       actAs(caller, record),
     );
     if (head.commit !== undefined) annotateAudit({ [AUDIT_COMMIT]: head.commit });
-    return { readRest, ask: { head, repository, principal, actor, signal: body.left } };
+    return { readRest, request: { head, repository, principal, actor, signal: body.disconnectSignal } };
   }
 
   return [
@@ -68,11 +68,11 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
       };
     }),
     implementStreamed('POST /estate-files/plan', async ({ principal, actor, query, body, call }) => {
-      const { readRest, ask } = await openRequest(body, principal, actor, authorizePlanner);
+      const { readRest, request } = await openRequest(body, principal, actor, authorizePlanner);
       const report = await enqueue(principal.rateKey, async () => {
-        const plan = await planFiles(buildPlanDeps(deps, call), { ...ask, records: await readRest() });
+        const plan = await planFiles(buildPlanDeps(deps, call), { ...request, records: await readRest() });
         return query.check === 'true'
-          ? await addExistingViolations(buildPlanDeps(deps, call), plan, ask.signal)
+          ? await addExistingViolations(buildPlanDeps(deps, call), plan, request.signal)
           : plan.report;
       });
       annotateAudit({ [AUDIT_DIGEST]: report.digest });
@@ -81,11 +81,11 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
     implementStreamed(
       'POST /estate-files/apply',
       async ({ principal, actor, query: { confirm }, body, call }) => {
-        const { readRest, ask } = await openRequest(body, principal, actor, authorizeApplier);
+        const { readRest, request } = await openRequest(body, principal, actor, authorizeApplier);
         const {
           repository,
           head: { commit },
-        } = ask;
+        } = request;
         if (repository === undefined || commit === undefined)
           throw new ColonnadeError(
             'unprocessable',
@@ -93,7 +93,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
           );
         const report = await enqueue(principal.rateKey, async () =>
           applyFiles(buildPlanDeps(deps, call), {
-            ...ask,
+            ...request,
             records: await readRest(),
             repository,
             commit,
@@ -111,6 +111,6 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
 function buildPlanDeps(deps: RouteDeps, call: CallContext): FilesPlanDeps {
   return {
     ...buildBulkDeps(deps, call),
-    mayStillWrite: (proposal, location) => canAuthorStillWrite(deps.estate.store, proposal, location),
+    canStillWrite: (proposal, location) => canAuthorStillWrite(deps.estate.store, proposal, location),
   };
 }

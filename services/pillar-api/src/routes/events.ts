@@ -44,7 +44,7 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
         .filter(({ subject }) => matchesEvent(match, parseEventSubject(subject)))
         .slice(0, limit);
       const last = (matches.length === limit ? matches : page).at(-1);
-      const hasMore = last !== undefined && last.seq < (await bus.readStreamEnds(stream)).lastSeq;
+      const hasMore = last !== undefined && last.seq < (await bus.readStreamBounds(stream)).lastSeq;
       return {
         body: {
           items: await buildEventViews(estate.store, matches),
@@ -72,7 +72,7 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
  * @throws ColonnadeError `not_found`, or any error from `request`
  */
 async function retryRemoved(bus: RouteDeps['bus'], seq: number, call: CallContext): Promise<void> {
-  if (seq > (await bus.readStreamEnds(SERVICE_EVENTS_STREAM)).lastSeq)
+  if (seq > (await bus.readStreamBounds(SERVICE_EVENTS_STREAM)).lastSeq)
     throw new ColonnadeError('not_found', 'no service event has this number');
   try {
     await bus.request(hooksRetry, { seq }, call);
@@ -100,10 +100,10 @@ function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
         const deliveries = await inbox.take(limit, waitS * 1000, disconnectSignal);
         // Check again, because the host may have been revoked during the wait.
         await resolveSubscriber(principal).catch((error) => {
-          inbox.giveBack(deliveries);
+          inbox.requeue(deliveries);
           throw error;
         });
-        if (disconnectSignal.aborted) inbox.giveBack(deliveries.splice(0));
+        if (disconnectSignal.aborted) inbox.requeue(deliveries.splice(0));
         return deliveries;
       });
       tracePolledEvents(subscriber.service, events);

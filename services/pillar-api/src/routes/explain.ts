@@ -78,7 +78,11 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const findWarnings = async (entryPoint: EntryPoint, mutations: Mutation[], warnsAmong?: string[]) =>
         mutations.length === 0
           ? []
-          : await previewWarnings(estate, principal.sub, { door: entryPoint, mutations, warnsAmong });
+          : await previewWarnings(estate, principal.sub, {
+              door: entryPoint,
+              mutations,
+              warningScopes: warnsAmong,
+            });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];
       // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.

@@ -22,11 +22,16 @@ import { toIdentityTokenView } from '../tasks/task-identities.ts';
 import type { RouteDeps } from './parts.ts';
 
 /** Routes that workloads call with their own identity. */
-export function identityRoutes({ estate, kms, rates, events }: RouteDeps): readonly Route[] {
+export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): readonly Route[] {
   // Renewals count too, in case an earlier release enrolled the host, or the first note was lost.
   const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
-    void recordCredential(estate.store, events, { ...workload, id, kind: 'identity', usedAtMs: Date.now() });
+    void recordCredential(estate.store, telemetry, {
+      ...workload,
+      id,
+      kind: 'identity',
+      usedAtMs: Date.now(),
+    });
   };
   return [
     implement('GET /identity', async ({ principal }) => {

@@ -30,15 +30,15 @@ import type { RouteDeps } from './parts.ts';
  * Routes for inventories, which are the facts that minions report. A minion that has an inventory but is not registered
  * is pending, and registering it accepts it.
  */
-export function inventoryRoutes({ estate, events }: RouteDeps): readonly Route[] {
+export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Route[] {
   const inventories = createRecordHandlers(estate, {
-    what: 'inventory',
+    noun: 'inventory',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getInventory(master, id),
     view: toInventoryView,
     target: ({ id }) => toScopeTarget(id),
-    large: { cursorOf: ({ master, id }) => `${master}/${id}`, shown: ({ facts }) => facts },
+    large: { getCursor: ({ master, id }) => `${master}/${id}`, getSizedValue: ({ facts }) => facts },
   });
-  const notifyHooks = createFailurePublisher(estate, events);
+  const notifyHooks = createFailurePublisher(estate, telemetry);
   return [
     {
       ...implement('POST /inventories', async ({ principal, actor, query, body }) => {
@@ -78,7 +78,7 @@ export function inventoryRoutes({ estate, events }: RouteDeps): readonly Route[]
         if (refusal.error.code === 'already_exists') return undefined;
         // The response doesn't wait for this, because the store may be the reason for the refusal.
         recordRefusedInventory(estate.store, refusal).catch((error) =>
-          events.jobFailed('noteRefusedInventory', error),
+          telemetry.jobFailed('noteRefusedInventory', error),
         );
         return notifyHooks(refusal);
       },
@@ -114,13 +114,13 @@ const MAX_REASON_CHARS = 1024;
  * scoped role are excluded, because they must not trigger other people's hooks. A rate limit keeps refused inventories
  * from filling the stream.
  */
-function createFailurePublisher(estate: Estate, telemetry: RouteDeps['events']): OnRefused {
+function createFailurePublisher(estate: Estate, telemetry: RouteDeps['telemetry']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
   const rates = createRateLimiter({ perMinute, burst: perMinute });
   return ({ principal, error, body }) => {
     if (error.retryable || !INVENTORY_ERROR_CODES.has(error.code)) return undefined;
-    const { whole, inventoriesOf } = principal.access;
-    if (!whole.has('inventory:send') && !isForMaster(inventoriesOf, body)) return undefined;
+    const { estateWide, inventoriesOf } = principal.access;
+    if (!estateWide.has('inventory:send') && !isForMaster(inventoriesOf, body)) return undefined;
     const shouldPublish = rates.take(principal.rateKey).allowed;
     telemetry.inventoryFailed(shouldPublish ? 'told' : 'suppressed');
     if (!shouldPublish) return undefined;

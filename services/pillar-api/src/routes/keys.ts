@@ -36,7 +36,7 @@ export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] 
       findVersion(key, version);
       assertCanRaiseMinVersion(key, version);
       // Sign the grant before the store bars any version, so that a caller who cannot sign one changes nothing.
-      const request = await principal.granted(kmsSetMinVersion, { name: key.name, version });
+      const request = await principal.withGrant(kmsSetMinVersion, { name: key.name, version });
       const updateKms = () => kms.setMinVersion(request, call);
       // No values are encrypted with a signing key, so the store is not involved.
       await (isEncryptionKey(key)

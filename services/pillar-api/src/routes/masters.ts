@@ -29,11 +29,11 @@ import type { RouteDeps } from './parts.ts';
 import { toMasterView } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
-export function masterRoutes({ estate, kms, config, events, dateGuard }: RouteDeps): readonly Route[] {
+export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: RouteDeps): readonly Route[] {
   const recordIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
-    recordCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
+    recordCredential(estate.store, telemetry, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
   const masters = createRecordHandlers(estate, {
-    what: 'master',
+    noun: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
     view: toMasterView,
   });

@@ -36,14 +36,14 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
   const minions = createMinionHandlers(estate);
   const createHandlersFor = ({ access }: Principal) =>
     createRecordHandlers(estate, {
-      what: 'minion',
+      noun: 'minion',
       async find({ master, id }: { master: string; id: string }) {
         const minion = await estate.store.getMinion(master, id);
         return minion && (await addMinionStatus(deps, [minion]))[0];
       },
       view: (minion, incarnation) => ({
         ...toMinionView(minion, incarnation),
-        ...(access.whole.has('estate:read') ? minion.status : redactErrorCause(minion.status)),
+        ...(access.estateWide.has('estate:read') ? minion.status : redactErrorCause(minion.status)),
       }),
       target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
     });
@@ -126,7 +126,7 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
 /** Shared lookup, permission checks and response format for the routes that act on one minion. */
 export function createMinionHandlers(estate: Estate) {
   return createRecordHandlers(estate, {
-    what: 'minion',
+    noun: 'minion',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getMinion(master, id),
     view: toMinionView,
     target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),

@@ -34,7 +34,7 @@ export type RouteDeps = SignInSetup & {
     | 'isConnected'
     | 'sharedFiles'
     | 'readStream'
-    | 'readStreamEnds'
+    | 'readStreamBounds'
     | 'listServices'
   >;
   /** The rate limit on the events that each service publishes. */
@@ -42,9 +42,9 @@ export type RouteDeps = SignInSetup & {
   /** The rate limit on all other requests. */
   rates: RateLimiter;
   subscriptions: Subscriptions;
-  room: StreamCapacity;
+  streamCapacity: StreamCapacity;
   pace: EventPacer;
-  events: Pick<
+  telemetry: Pick<
     Telemetry,
     'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'
   >;

@@ -64,7 +64,7 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
               );
             });
           if (!result.replayed) createdView = toNewPillarView(record, principal.sub, result);
-          return { result, kept: replayData };
+          return { result, replayData };
         },
         async (replayData, tick) => ({
           view: createdView ?? (await readCreatedView(estate, principal, replayData, tick)),
@@ -112,7 +112,7 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
 /** Shared lookup, permission checks and response format for the routes that act on one pillar. */
 export function createPillarHandlers(estate: Estate, { takesGenerated = false } = {}) {
   return createRecordHandlers(estate, {
-    what: 'pillar',
+    noun: 'pillar',
     find: ({ pid }: { pid: string }) => estate.store.getPillar(pid),
     view: toPillarView,
     target: (pillar) => pillar,
@@ -120,7 +120,7 @@ export function createPillarHandlers(estate: Estate, { takesGenerated = false } 
       requireNamePermission(principal, pillar.name);
       if (!takesGenerated) rejectIfGenerated(pillar);
     },
-    large: { cursorOf: ({ pid }) => pid, shown: toDisplayContent },
+    large: { getCursor: ({ pid }) => pid, getSizedValue: toDisplayContent },
   });
 }
 
@@ -254,7 +254,7 @@ export async function requireDeletable(
   pillar: PillarRecord,
 ): Promise<void> {
   if ((await findOrphanedValues(estate.store, [pillar])).length === 0) return rejectIfGenerated(pillar);
-  requirePermission(principal.access.whole, 'pillar:purge-history');
+  requirePermission(principal.access.estateWide, 'pillar:purge-history');
 }
 
 /**

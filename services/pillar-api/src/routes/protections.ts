@@ -14,7 +14,7 @@ import type { RouteDeps } from './parts.ts';
 export function protectionRoutes(deps: RouteDeps): readonly Route[] {
   const { estate } = deps;
   const protections = createRecordHandlers(estate, {
-    what: 'protection',
+    noun: 'protection',
     find: ({ id }: { id: string }) => estate.store.getProtection(id),
     view: toProtectionView,
   });

@@ -14,7 +14,7 @@ import type { RouteDeps } from './parts.ts';
 /** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
 export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): readonly Route[] {
   const repositories = createRecordHandlers(estate, {
-    what: 'repository',
+    noun: 'repository',
     find: ({ id }: { id: string }) => estate.store.getRepository(id),
     view: toRepositoryView,
   });

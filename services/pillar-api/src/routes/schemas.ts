@@ -13,11 +13,11 @@ import type { RouteDeps } from './parts.ts';
  */
 export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
   const records = createRecordHandlers(estate, {
-    what: 'schema',
+    noun: 'schema',
     find: ({ id }: { id: string }) => estate.store.getSchema(id),
     view: toSchemaView,
     target: toScopeTarget,
-    large: { cursorOf: ({ id }) => id, shown: ({ document }) => document },
+    large: { getCursor: ({ id }) => id, getSizedValue: ({ document }) => document },
   });
   return [
     implement('PUT /schemas/:id', async ({ principal, actor, params: { id }, body, conditions }) => {

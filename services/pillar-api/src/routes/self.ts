@@ -61,7 +61,7 @@ function changesRoute(changes: RouteDeps['changes']): Route {
       // A buffering proxy would delay changes until the next heartbeat.
       reply.header('x-accel-buffering', 'no');
       if (request.method === 'HEAD') return '';
-      return once === 'true' ? changes.once(principal, since) : changes.open(principal, since);
+      return once === 'true' ? changes.readOnce(principal, since) : changes.open(principal, since);
     },
   };
 }

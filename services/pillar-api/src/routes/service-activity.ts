@@ -15,9 +15,12 @@ export function serviceActivityRoutes({ estate, bus }: RouteDeps): readonly Rout
       const { id } = await services.find(input);
       const { search, cursor } = input.query;
       const fromSeq = cursor === undefined ? undefined : parseSeqCursor(cursor);
-      const { found, nextSeq } = await findNewestEvents(bus, id, search, fromSeq);
+      const { messages, nextSeq } = await findNewestEvents(bus, id, search, fromSeq);
       return {
-        body: { items: await buildEventViews(estate.store, found), next_cursor: nextSeq?.toString() ?? null },
+        body: {
+          items: await buildEventViews(estate.store, messages),
+          next_cursor: nextSeq?.toString() ?? null,
+        },
       };
     }),
     implement('GET /services/:id/refusals', async (input) => ({

@@ -26,7 +26,7 @@ import { toServiceView } from './views.ts';
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */
 export function createServiceHandlers(estate: Estate) {
   return createRecordHandlers(estate, {
-    what: 'service',
+    noun: 'service',
     find: ({ id }: { id: string }) => estate.store.getService(id),
     view: toServiceView,
   });
@@ -84,7 +84,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
 }
 
 /** Routes for the hosts that may act as a service. */
-export function enrollmentRoutes({ estate, kms, events, dateGuard }: RouteDeps): readonly Route[] {
+export function enrollmentRoutes({ estate, kms, telemetry, dateGuard }: RouteDeps): readonly Route[] {
   const services = createServiceHandlers(estate);
   const enroll = async <V extends { id: string; expires_at?: string }>(
     input: Parameters<typeof services.find>[0] & { call: CallContext },
@@ -100,7 +100,7 @@ export function enrollmentRoutes({ estate, kms, events, dateGuard }: RouteDeps):
     });
     if (view.expires_at !== undefined) {
       const issued = { service: service.id, id: view.id, expiresAtMs: Date.parse(view.expires_at) };
-      await recordCredential(estate.store, events, { ...issued, kind: 'enrollment' });
+      await recordCredential(estate.store, telemetry, { ...issued, kind: 'enrollment' });
     }
     return { body: view, location: `/services/${service.id}/enrolments/${view.id}` };
   };

@@ -20,7 +20,7 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
         const authorization_url =
           redirect_uri === undefined
             ? null
-            : await requireRelyingParty(deps).authorizationUrl(redirect_uri, state, code_challenge);
+            : await requireRelyingParty(deps).buildAuthorizationUrl(redirect_uri, state, code_challenge);
         return {
           body: { methods: listSignInMethods(settings), audience: settings?.url ?? null, authorization_url },
         };
@@ -45,7 +45,7 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
       const { token, record } = await signIn(deps, proof, body.ci ?? null, call, seenClaims).catch(
         (error) => {
           const reason = toColonnadeError(error).message;
-          deps.events.signInFailed({ requestId: call.auditID, rule: body.ci, why: reason, ...seenClaims });
+          deps.telemetry.signInFailed({ requestId: call.auditID, rule: body.ci, why: reason, ...seenClaims });
           throw error;
         },
       );

@@ -60,7 +60,7 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
       }),
     ),
     implement('POST /services/:id/webhook-secret', async (input) => ({
-      body: { secret: subscriptions.secretOf(requireSubscriber(await services.find(input))) },
+      body: { secret: subscriptions.getWebhookSecret(requireSubscriber(await services.find(input))) },
     })),
   ];
 }
@@ -82,12 +82,12 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
   return [
     implement('GET /services/:id/dead-letters', async (input) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
-        const page = await inbox.readDead(
+        const page = await inbox.readDeadLetters(
           parseSeqCursor(input.query.cursor),
           Number(input.query.limit ?? 100),
         );
         const last = page.at(-1);
-        const hasMore = last !== undefined && (await inbox.readDead(last.seq, 1)).length > 0;
+        const hasMore = last !== undefined && (await inbox.readDeadLetters(last.seq, 1)).length > 0;
         return {
           body: {
             items: await buildEventViews(estate.store, page),
@@ -110,13 +110,13 @@ async function* readSelectedDeadLetters(
   number: number | undefined,
 ): AsyncGenerator<StoredMessage[]> {
   if (number !== undefined) {
-    const page = await inbox.readDead(number - 1, 1);
+    const page = await inbox.readDeadLetters(number - 1, 1);
     if (page[0]?.seq !== number)
       throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
     return yield page;
   }
-  for (let remaining = (await inbox.readFill()).dead, afterSeq = 0; remaining > 0; ) {
-    const page = await inbox.readDead(afterSeq, Math.min(remaining, LIMITS.eventsPerRequest));
+  for (let remaining = (await inbox.readUsage()).dead, afterSeq = 0; remaining > 0; ) {
+    const page = await inbox.readDeadLetters(afterSeq, Math.min(remaining, LIMITS.eventsPerRequest));
     const last = page.at(-1);
     if (last === undefined) return;
     yield page;

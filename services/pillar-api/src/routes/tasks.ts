@@ -21,11 +21,11 @@ type NamedPillar = { pid: string; name: string; is_secret: boolean };
  */
 export function taskRoutes({ estate, kms, schemas, idempotency, identities }: RouteDeps): readonly Route[] {
   const tasks = createRecordHandlers(estate, {
-    what: 'task',
+    noun: 'task',
     find: ({ task_id }: { task_id: string }) => estate.store.getTask(task_id),
     view: (task, incarnation) => toTaskView(task, incarnation, Date.now()),
     target: ({ id }) => toScopeTarget(id),
-    large: { cursorOf: ({ id }) => id, shown: ({ minions }) => minions.map(({ id }) => id) },
+    large: { getCursor: ({ id }) => id, getSizedValue: ({ minions }) => minions.map(({ id }) => id) },
   });
   return [
     implement('POST /tasks', async (input) => {
@@ -53,7 +53,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
             .catch((error) => {
               throw toDefaultsConflictError(error);
             });
-          return { result, kept: replayData };
+          return { result, replayData };
         },
         // Return the task as it was created, even if it has changed since.
         async (replayData, tick) => {

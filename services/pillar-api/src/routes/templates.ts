@@ -19,11 +19,11 @@ import { toPillarView, toTemplateView } from './views.ts';
  */
 export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps): readonly Route[] {
   const templates = createRecordHandlers(estate, {
-    what: 'template',
+    noun: 'template',
     find: ({ tpl_id }: { tpl_id: string }) => estate.store.getTemplate(tpl_id),
     view: toTemplateView,
     target: ({ id }) => toScopeTarget(id),
-    large: { cursorOf: ({ id }) => id, shown: ({ schema }) => schema },
+    large: { getCursor: ({ id }) => id, getSizedValue: ({ schema }) => schema },
   });
   const checkSchema = async (principal: Principal, schema: Value) => {
     await schemas.check(principal.rateKey, schema);
@@ -61,7 +61,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
             .catch((error) => {
               throw toCreatePreconditionError(error, conditions);
             });
-          return { result, kept: replayData };
+          return { result, replayData };
         },
         // A repeated request gets the template as it is now.
         async (replayData) => {

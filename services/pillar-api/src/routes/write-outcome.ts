@@ -40,7 +40,7 @@ export async function describeWrite(
   const changes = listChanges(pillarChange);
   const owner = await findDriftedRepository(deps.store, pillarChange);
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
-  const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
+  const readsAll = actor.request?.principal.access.estateWide.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted = readsAll && !actor.omitsAffected && !isRotation(getOutline(before), getOutline(after));
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
@@ -117,8 +117,8 @@ async function countMinions(
   try {
     const { affected: count, changes } = await findEffects(store, references, mutations, {
       signal,
-      among: await sample?.(),
-      suspectsAll: true,
+      minionScopes: await sample?.(),
+      checksAllPillars: true,
       onWarnings: (mergeWarnings) => warnings.push(...mergeWarnings.map(({ detail }) => detail)),
       onCoverage(coverageGetter) {
         getCoverage = coverageGetter;

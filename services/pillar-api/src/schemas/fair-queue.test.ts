@@ -21,7 +21,7 @@ test('removing an item frees its place for the next one', () => {
   queue.add('bob', 'b1');
   queue.remove('alice', 'a1');
   queue.remove('alice', 'absent');
-  assert.deepEqual([queue.length, queue.lengthOf('alice')], [2, 1]);
+  assert.deepEqual([queue.length, queue.countQueued('alice')], [2, 1]);
   queue.remove('alice', 'a2');
   assert.deepEqual([queue.take(), queue.take(), queue.length], ['b1', undefined, 0]);
 });

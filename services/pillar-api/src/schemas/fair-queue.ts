@@ -1,7 +1,7 @@
 /** The work queued for the schema thread, grouped by caller. */
 export type FairQueue<T> = {
   readonly length: number;
-  lengthOf(caller: string): number;
+  countQueued(caller: string): number;
   add(caller: string, item: T): void;
   /** Takes the next item. Callers take turns, and each caller's items stay in order. */
   take(): T | undefined;
@@ -19,7 +19,7 @@ export function createFairQueue<T>(): FairQueue<T> {
     get length() {
       return length;
     },
-    lengthOf: (caller) => byCaller.get(caller)?.length ?? 0,
+    countQueued: (caller) => byCaller.get(caller)?.length ?? 0,
     add(caller, item) {
       const queued = byCaller.get(caller);
       if (queued === undefined) byCaller.set(caller, [item]);

@@ -24,7 +24,7 @@ export function listUnconditionalSchemas(
   { index }: Pick<SchemaValidator, 'index'>,
   location: string,
 ): string[] {
-  const ref = index.refOf(location);
+  const ref = index.getRefTarget(location);
   return [...listSubschemas(index, location, 'allOf'), ...(ref === undefined ? [] : [ref])];
 }
 
@@ -95,10 +95,10 @@ export function allowsProperty(
   const { index } = validator;
   const schema = index.at(location);
   if (typeof schema === 'boolean') return schema;
-  if (!listPropertySchemas(validator, location, name).every((rule) => validator.fits(rule, value)))
+  if (!listPropertySchemas(validator, location, name).every((rule) => validator.isValidAt(rule, value)))
     return false;
   const names = joinPointer(location, 'propertyNames');
-  if (index.at(names) !== undefined && !validator.fits(names, name)) return false;
+  if (index.at(names) !== undefined && !validator.isValidAt(names, name)) return false;
   if (
     !listUnconditionalSchemas(validator, location).every((next) =>
       allowsProperty(validator, next, name, value),
@@ -169,5 +169,5 @@ function isSatisfiedByDefaults(
   const properties = isObject(schema) ? getOwn(schema, 'properties') : undefined;
   const testedNames = isObject(properties) ? Object.keys(properties) : [];
   if (testedNames.length === 0 || !testedNames.every((name) => defaults.has(name))) return false;
-  return validator.fits(condition, Object.fromEntries(defaults));
+  return validator.isValidAt(condition, Object.fromEntries(defaults));
 }

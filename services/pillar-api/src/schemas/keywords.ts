@@ -43,10 +43,10 @@ const KEYWORDS = new Set([...SINGLE_KEYWORDS, ...LIST_KEYWORDS, ...MAP_KEYWORDS,
 export function findUnknownKeyword(
   schema: Value,
   location = '',
-): { keyword: string; at: string } | undefined {
+): { keyword: string; location: string } | undefined {
   if (!isObject(schema)) return undefined;
   const keyword = Object.keys(schema).find((key) => !KEYWORDS.has(key) && !key.startsWith('x-'));
-  if (keyword !== undefined) return { keyword, at: location };
+  if (keyword !== undefined) return { keyword, location };
   for (const child of iterateSubschemas(schema)) {
     const found = findUnknownKeyword(child.schema, joinPointer(location, ...child.steps));
     if (found !== undefined) return found;

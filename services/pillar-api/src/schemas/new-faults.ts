@@ -50,7 +50,7 @@ function findViolations(
   { json, unknown }: SchemaInstance,
   isPartial: boolean,
 ): Map<string, SchemaViolation> {
-  const errors = validator.errorsOf(JSON.parse(json));
+  const errors = validator.listRawErrors(JSON.parse(json));
   const placeholders = new Set(unknown);
   const isInconclusive = ({ instancePath, keyword }: ErrorObject) =>
     (placeholders.has(instancePath) && keyword !== SECRET_KEYWORD) ||

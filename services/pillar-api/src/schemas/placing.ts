@@ -15,7 +15,7 @@ export type SchemaEdits = {
   /** The defaults to set directly on a property, keyed by the property's location. */
   inPlace: Map<string, Value>;
   /** Additions to make alongside a schema, keyed by its location. */
-  beside: Map<string, SchemaAdditions>;
+  additions: Map<string, SchemaAdditions>;
   /** The names of the defaults that were placed. */
   placed: Set<string>;
 };
@@ -41,10 +41,10 @@ const MAX_COPIES = 50;
  */
 export function planDefaultEdits(validator: SchemaValidator, defaults: TemplateDefaults): SchemaEdits {
   const budget = { copies: MAX_COPIES };
-  return placeDefaults({ validator, defaults, room: budget }, '', [...defaults.keys()], false);
+  return placeDefaults({ validator, defaults, budget }, '', [...defaults.keys()], false);
 }
 
-type Search = { validator: SchemaValidator; defaults: TemplateDefaults; room: { copies: number } };
+type Search = { validator: SchemaValidator; defaults: TemplateDefaults; budget: { copies: number } };
 
 /** @param isCopy whether this is a copy, which can be edited freely because nothing refers to it */
 function placeDefaults(
@@ -53,7 +53,7 @@ function placeDefaults(
   names: readonly string[],
   isCopy: boolean,
 ): SchemaEdits {
-  const edits: SchemaEdits = { inPlace: new Map(), beside: new Map(), placed: new Set() };
+  const edits: SchemaEdits = { inPlace: new Map(), additions: new Map(), placed: new Set() };
   if (!isCopy && search.validator.index.isTarget(location)) {
     placeAlongside(search, edits, location, location, names);
     return edits;
@@ -97,7 +97,7 @@ function placeInUnconditional(
   isCopy: boolean,
 ): void {
   const { validator } = search;
-  const ref = validator.index.refOf(location);
+  const ref = validator.index.getRefTarget(location);
   const unconditional = listUnconditionalSchemas(validator, location);
   for (const next of unconditional) {
     const directNames = [...pending].filter((name) => declaresProperty(validator, next, name));
@@ -141,7 +141,7 @@ function placeAlongside(
   source: string,
   names: readonly string[],
 ): void {
-  const { validator, defaults, room } = search;
+  const { validator, defaults, budget } = search;
   const branchNames: string[] = [];
   for (const name of names) {
     if (!declaresProperty(validator, source, name)) branchNames.push(name);
@@ -150,8 +150,8 @@ function placeAlongside(
       edits.placed.add(name);
     }
   }
-  if (branchNames.length === 0 || room.copies === 0) return;
-  room.copies -= 1;
+  if (branchNames.length === 0 || budget.copies === 0) return;
+  budget.copies -= 1;
   const copyEdits = placeDefaults(search, source, branchNames, true);
   if (copyEdits.placed.size === 0) return;
   ensureAdditions(edits, location).copies.push({ of: source, edits: copyEdits });
@@ -159,13 +159,13 @@ function placeAlongside(
 }
 
 function ensureAdditions(edits: SchemaEdits, location: string): SchemaAdditions {
-  const additions = edits.beside.get(location) ?? { properties: new Map(), copies: [] };
-  edits.beside.set(location, additions);
+  const additions = edits.additions.get(location) ?? { properties: new Map(), copies: [] };
+  edits.additions.set(location, additions);
   return additions;
 }
 
 function mergeEdits(edits: SchemaEdits, otherEdits: SchemaEdits): void {
   for (const [location, value] of otherEdits.inPlace) edits.inPlace.set(location, value);
-  for (const [location, additions] of otherEdits.beside) edits.beside.set(location, additions);
+  for (const [location, additions] of otherEdits.additions) edits.additions.set(location, additions);
   for (const name of otherEdits.placed) edits.placed.add(name);
 }

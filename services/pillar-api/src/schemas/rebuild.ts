@@ -38,7 +38,7 @@ function findMoves(
   moved: Map<string, string>,
 ): void {
   const schema = index.at(from);
-  const isWrapped = edits.beside.has(from) && index.isTarget(from);
+  const isWrapped = edits.additions.has(from) && index.isTarget(from);
   const inner = isWrapped ? `${to}/allOf/0` : to;
   if (inner !== from) moved.set(from, inner);
   if (!isObject(schema)) return;
@@ -54,7 +54,7 @@ type BuildContext = { index: SchemaIndex; moved: ReadonlyMap<string, string> };
 function build(context: BuildContext, location: string, edits: SchemaEdits, isCopy: boolean): Value {
   const schema = context.index.at(location) as Value;
   const plain = isObject(schema) ? buildChildren(context, location, schema, edits, isCopy) : schema;
-  const additions = edits.beside.get(location);
+  const additions = edits.additions.get(location);
   const added = additions === undefined ? [] : buildAdditions(context, additions);
   const combined =
     added.length === 0
@@ -78,7 +78,7 @@ function buildChildren(
     if (key === undefined) copy[keyword] = child;
     else (copy[keyword] as ValueObject)[key] = child;
   }
-  const target = context.index.refOf(location);
+  const target = context.index.getRefTarget(location);
   const movedTarget = target === undefined ? undefined : context.moved.get(target);
   // An anchor moves with its schema, so a reference by name needs no update.
   if (movedTarget !== undefined && /^#(\/|$)/u.test(String(schema.$ref)))
@@ -131,7 +131,7 @@ function appendSchemas(
   const existing = allOf as Value[];
   if (ref === undefined) return copyObject({ ...rest, allOf: [...existing, ...added] });
   // A copy of the reference's target replaces the reference.
-  const isReplaced = copies.some(({ of }) => of === index.refOf(location));
+  const isReplaced = copies.some(({ of }) => of === index.getRefTarget(location));
   if (isReplaced) return copyObject({ ...rest, allOf: [...existing, ...added] });
   // Draft-07 ignores keywords next to `$ref`.
   if (index.dialect === '07') return copyObject({ ...rest, allOf: [copyObject({ $ref: ref }), ...added] });

@@ -17,7 +17,7 @@ export type SchemaIndex = {
   at(location: string): Value | undefined;
   locations: readonly string[];
   /** Returns the target of the `$ref` at this location, or undefined if there is none. */
-  refOf(location: string): string | undefined;
+  getRefTarget(location: string): string | undefined;
   /** Whether any `$ref` points to exactly this location. */
   isTarget(location: string): boolean;
 };
@@ -50,18 +50,18 @@ export function indexSchema(schema: Value): SchemaIndex {
   if (bytes > LIMITS.schemaBytes)
     throw invalidSchemaError('', `it has ${bytes} bytes, more than ${LIMITS.schemaBytes}`);
   const dialect = detectDialect(schema);
-  const { places, anchors } = walk(schema, dialect);
+  const { subschemas, anchors } = walk(schema, dialect);
   const refs = new Map<string, string>();
-  for (const [location, subschema] of places) {
+  for (const [location, subschema] of subschemas) {
     const ref = isObject(subschema) ? getOwn(subschema, '$ref') : undefined;
-    if (ref !== undefined) refs.set(location, resolveRef(ref, location, places, anchors));
+    if (ref !== undefined) refs.set(location, resolveRef(ref, location, subschemas, anchors));
   }
   const targets = new Set(refs.values());
   const index: SchemaIndex = {
     dialect,
-    at: (location) => places.get(location),
-    locations: [...places.keys()],
-    refOf: (location) => refs.get(location),
+    at: (location) => subschemas.get(location),
+    locations: [...subschemas.keys()],
+    getRefTarget: (location) => refs.get(location),
     isTarget: (location) => targets.has(location),
   };
   assertNoRefLoop(index);
@@ -76,15 +76,16 @@ function detectDialect(schema: Value): SchemaDialect {
   throw invalidSchemaError('/$schema', 'must name JSON Schema draft 2020-12 or draft-07');
 }
 
-type WalkResult = { places: Map<string, Value>; anchors: Map<string, string> };
+type WalkResult = { subschemas: Map<string, Value>; anchors: Map<string, string> };
 
 function walk(root: Value, dialect: SchemaDialect): WalkResult {
-  const result: WalkResult = { places: new Map(), anchors: new Map() };
+  const result: WalkResult = { subschemas: new Map(), anchors: new Map() };
   const visit = (schema: Value, location: string, depth: number): void => {
     if (depth > MAX_DEPTH)
       throw invalidSchemaError(location, `schemas are nested more than ${MAX_DEPTH} levels deep`);
-    if (result.places.size >= MAX_SCHEMAS) throw invalidSchemaError('', `more than ${MAX_SCHEMAS} schemas`);
-    result.places.set(location, schema);
+    if (result.subschemas.size >= MAX_SCHEMAS)
+      throw invalidSchemaError('', `more than ${MAX_SCHEMAS} schemas`);
+    result.subschemas.set(location, schema);
     if (typeof schema === 'boolean') return;
     if (!isObject(schema)) throw invalidSchemaError(location, 'must be an object, true or false');
     checkKeywords(schema, location, dialect, result.anchors);
@@ -159,7 +160,7 @@ function decodeFragment(text: string): string | undefined {
 export function listInPlaceSchemas(index: SchemaIndex, location: string): string[] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
-  const ref = index.refOf(location);
+  const ref = index.getRefTarget(location);
   const next = ref === undefined ? [] : [ref];
   for (const { steps } of iterateSubschemas(schema)) {
     const [keyword = ''] = steps;

@@ -28,8 +28,8 @@ export type SchemaThread = {
    * @throws SchemaLimitError if the schema exceeded the time or memory limit, so the thread must be ended
    * @throws ColonnadeError `unavailable` if the thread fails to start
    */
-  ask(job: SchemaJob): Promise<SchemaResult>;
-  end(): Promise<unknown>;
+  run(job: SchemaJob): Promise<SchemaResult>;
+  terminate(): Promise<unknown>;
 };
 
 export class SchemaRefusal extends ColonnadeError {}
@@ -60,11 +60,11 @@ export function startSchemaThread(limitMs: number): SchemaThread {
   });
   online.catch(() => undefined);
   return {
-    async ask(job) {
+    async run(job) {
       await online;
       return await runJob(worker, job, limitMs, patternBuffer);
     },
-    end: () => worker.terminate(),
+    terminate: () => worker.terminate(),
   };
 }
 

@@ -10,8 +10,8 @@ const timeoutError = { code: 'unprocessable', message: /the pattern "\^\(a\+\)\+
 test('aborts a pattern that would run forever, and still answers later requests', async () => {
   await using schemas = createSchemaEngine({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
-  const stuck = schemas.faultsOf('one', schema, fromPlain({ x: long }));
-  const queued = schemas.faultsOf('one', schema, fromPlain({ x: 'aa' }));
+  const stuck = schemas.findViolations('one', schema, fromPlain({ x: long }));
+  const queued = schemas.findViolations('one', schema, fromPlain({ x: 'aa' }));
   const wrong = schemas.check('one', fromPlain({ type: 'int' }));
   const refused = { code: 'unprocessable', field: 'schema' };
   await Promise.all([assert.rejects(stuck, timeoutError), assert.rejects(wrong, refused)]);
@@ -43,7 +43,7 @@ test('callers take turns, so a slow caller delays another by only one turn', asy
   const order: string[] = [];
   const bad = Array.from({ length: 4 }, (_, n) =>
     schemas
-      .faultsOf('mallory', schema, fromPlain({ x: `${long}${n}` }))
+      .findViolations('mallory', schema, fromPlain({ x: `${long}${n}` }))
       .catch(() => order.push(`mallory ${n}`)),
   );
   const good = schemas.check('alice', true).then(() => order.push('alice'));
@@ -54,7 +54,7 @@ test('callers take turns, so a slow caller delays another by only one turn', asy
 test('rejects requests immediately when the queue is full, with a lower limit per caller', async () => {
   await using schemas = createSchemaEngine({ waitLimitMs: 60_000 });
   const schema = fromPlain({ pattern: '^(a+)+$' });
-  const first = assert.rejects(schemas.faultsOf('one', schema, long), { code: 'unprocessable' });
+  const first = assert.rejects(schemas.findViolations('one', schema, long), { code: 'unprocessable' });
   const rest = Array.from({ length: 64 }, (_, n) => schemas.check(`caller ${n >> 4}`, true));
   await assert.rejects(schemas.check('caller 9', true), {
     code: 'overloaded',
@@ -62,7 +62,7 @@ test('rejects requests immediately when the queue is full, with a lower limit pe
   });
   await first;
   await Promise.all(rest);
-  const again = assert.rejects(schemas.faultsOf('one', schema, `${long}!`), { code: 'unprocessable' });
+  const again = assert.rejects(schemas.findViolations('one', schema, `${long}!`), { code: 'unprocessable' });
   const sameCallerChecks = Array.from({ length: 16 }, () => schemas.check('one', true));
   await assert.rejects(schemas.check('one', true), { code: 'overloaded', message: /of your schemas/u });
   await schemas.check('two', true);
@@ -72,7 +72,7 @@ test('rejects requests immediately when the queue is full, with a lower limit pe
 
 test('tells a caller that has waited too long to try again', async () => {
   await using schemas = createSchemaEngine({ timeLimitMs: 2000, waitLimitMs: 200 });
-  const stuck = assert.rejects(schemas.faultsOf('one', fromPlain(slow), long), timeoutError);
+  const stuck = assert.rejects(schemas.findViolations('one', fromPlain(slow), long), timeoutError);
   await assert.rejects(schemas.check('two', true), { code: 'overloaded', message: /within 200 ms/u });
   await stuck;
 });
@@ -82,7 +82,7 @@ test('in a batch, each value gets its own result, and only an endless one fails'
   const check = (...texts: string[]) =>
     Promise.all(
       texts.map((text) =>
-        schemas.faultsOf('one', { pattern: '^(a+)+$' }, text).then(
+        schemas.findViolations('one', { pattern: '^(a+)+$' }, text).then(
           ({ length }) => length,
           ({ code }) => code,
         ),

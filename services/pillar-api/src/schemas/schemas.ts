@@ -30,12 +30,12 @@ export type SchemaEngine = AsyncDisposable & {
    * Returns an instance's violations, or none if it is valid.
    * @throws ColonnadeError as for `check`
    */
-  faultsOf(caller: string, schema: Value, instance: Value): Promise<readonly SchemaViolation[]>;
+  findViolations(caller: string, schema: Value, instance: Value): Promise<readonly SchemaViolation[]>;
   /**
    * Runs `findNewViolations` on each case. With no cases, it only checks the schema.
    * @throws ColonnadeError as for `check`
    */
-  newFaultsOf(caller: string, cases: ValidationCases): Promise<readonly (readonly SchemaViolation[])[]>;
+  findNewViolations(caller: string, cases: ValidationCases): Promise<readonly (readonly SchemaViolation[])[]>;
   /**
    * See `putDefaults`.
    * @throws ColonnadeError as for `check`
@@ -53,7 +53,7 @@ export type SchemaLimits = {
   /** How long a validation may wait in the queue. */
   waitLimitMs: number;
   maxWaiting: number;
-  maxWaitingOfOne: number;
+  maxWaitingPerCaller: number;
   /** How many waiting validations go to the thread together. Each trip takes a whole turn of the event loop. */
   batchSize: number;
 };
@@ -62,7 +62,7 @@ const DEFAULT_LIMITS: SchemaLimits = {
   timeLimitMs: 1000,
   waitLimitMs: 5000,
   maxWaiting: 64,
-  maxWaitingOfOne: 16,
+  maxWaitingPerCaller: 16,
   batchSize: 1,
 };
 const MAX_CACHED_FAILURES = 256;
@@ -73,14 +73,14 @@ const FAILURE_CACHE_MS = 600_000;
 
 type QueuedJob = {
   caller: string;
-  isLate?: true;
+  hasTimedOut?: true;
   job: SchemaJob;
   done: PromiseWithResolvers<SchemaResult>;
   timer: NodeJS.Timeout;
 };
 
 export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaEngine {
-  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne, batchSize } = {
+  const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingPerCaller, batchSize } = {
     ...DEFAULT_LIMITS,
     ...options,
   };
@@ -91,18 +91,18 @@ export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaE
   let turnsWithoutBatches = 0;
 
   const execute = async (job: SchemaJob): Promise<SchemaResult> => {
-    limitFailures.refuse(job);
+    limitFailures.throwIfCached(job);
     thread ??= startSchemaThread(timeLimitMs);
     try {
-      return await thread.ask(job);
+      return await thread.run(job);
     } catch (error) {
       // Reuse the thread only if it rejected the schema normally.
       if (!(error instanceof SchemaRefusal)) {
-        const { end } = thread;
+        const { terminate } = thread;
         thread = undefined;
-        await end();
+        await terminate();
       }
-      if (error instanceof SchemaLimitError) limitFailures.note(job, error);
+      if (error instanceof SchemaLimitError) limitFailures.record(job, error);
       throw error;
     }
   };
@@ -121,7 +121,7 @@ export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaE
       clearTimeout(queuedJob?.timer);
       queuedJob?.done.resolve(result);
     }
-    for (const queuedJob of batch) if (!queuedJob.isLate) queue.add(queuedJob.caller, queuedJob);
+    for (const queuedJob of batch) if (!queuedJob.hasTimedOut) queue.add(queuedJob.caller, queuedJob);
     turnsWithoutBatches = batch.length > 0 ? batchSize : 0;
   };
   const processNext = async (): Promise<void> => {
@@ -135,13 +135,13 @@ export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaE
     void processNext();
   };
   const run = async (caller: string, job: SchemaJob): Promise<SchemaResult> => {
-    limitFailures.refuse(job);
+    limitFailures.throwIfCached(job);
     if (queue.length >= maxWaiting) throw overloadedError('too many schemas are waiting to be checked');
-    if (queue.lengthOf(caller) >= maxWaitingOfOne)
+    if (queue.countQueued(caller) >= maxWaitingPerCaller)
       throw overloadedError('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaResult>();
     const timer = setTimeout(() => {
-      queuedJob.isLate = true;
+      queuedJob.hasTimedOut = true;
       queue.remove(caller, queuedJob);
       done.reject(overloadedError(`the schema could not be checked within ${waitLimitMs} ms`));
     }, waitLimitMs);
@@ -150,7 +150,7 @@ export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaE
     void processNext();
     return await done.promise;
   };
-  return { ...createMethods(run), [Symbol.asyncDispose]: async () => void (await thread?.end()) };
+  return { ...createMethods(run), [Symbol.asyncDispose]: async () => void (await thread?.terminate()) };
 }
 
 function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaResult>) {
@@ -158,12 +158,12 @@ function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaRe
     async check(caller: string, schema: Value) {
       await run(caller, { kind: 'check', schema: stringifyOrdered(schema) });
     },
-    async faultsOf(caller: string, schema: Value, instance: Value) {
+    async findViolations(caller: string, schema: Value, instance: Value) {
       const job = { schema: stringifyOrdered(schema), instance: stringifyOrdered(instance) };
       const result = await run(caller, { kind: 'faults', ...job });
       return 'faults' in result ? result.faults : [];
     },
-    async newFaultsOf(caller: string, cases: ValidationCases) {
+    async findNewViolations(caller: string, cases: ValidationCases) {
       const result = await run(caller, { kind: 'cases', ...cases });
       return 'cases' in result ? result.cases : [];
     },
@@ -183,7 +183,7 @@ function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaRe
 function createLimitFailureCache() {
   const failures = new Map<string, { refusal: SchemaLimitError; untilMs: number }>();
   return {
-    refuse(job: SchemaJob): void {
+    throwIfCached(job: SchemaJob): void {
       if (failures.size === 0) return;
       const key = hashJob(job);
       const failure = failures.get(key);
@@ -191,7 +191,7 @@ function createLimitFailureCache() {
       if (failure.untilMs > performance.now()) throw failure.refusal;
       failures.delete(key);
     },
-    note(job: SchemaJob, refusal: SchemaLimitError): void {
+    record(job: SchemaJob, refusal: SchemaLimitError): void {
       const [oldest] = failures.keys();
       if (failures.size >= MAX_CACHED_FAILURES && oldest !== undefined) failures.delete(oldest);
       failures.set(hashJob(job), { refusal, untilMs: performance.now() + FAILURE_CACHE_MS });

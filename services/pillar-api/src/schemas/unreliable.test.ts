@@ -14,7 +14,7 @@ test('rejects saving a schema that the validator gets wrong, but still runs one 
     ['{"properties":{"__proto__":false}}', /__proto__/u],
   ] as const) {
     await assert.rejects(schemas.check('one', parseValue(text)), { code: 'unprocessable', message });
-    assert.deepEqual(await schemas.faultsOf('one', parseValue(text), {}), []);
+    assert.deepEqual(await schemas.findViolations('one', parseValue(text), {}), []);
   }
   await schemas.check(
     'one',

@@ -4,17 +4,17 @@ import { invalidSchemaError, listInPlaceSchemas, type SchemaIndex } from './sche
 
 /** Combinations in which ajv gets "evaluated" wrong, as the official JSON Schema test suite shows. */
 const UNRELIABLE_COMBINATIONS: Readonly<
-  Record<string, { beside: string; instead: string; isIn(schema: ValueObject): boolean }>
+  Record<string, { combinedWith: string; alternative: string; matches(schema: ValueObject): boolean }>
 > = {
   unevaluatedProperties: {
-    beside: '"if" without "then"',
-    instead: 'additionalProperties',
-    isIn: (schema) => 'if' in schema && !('then' in schema),
+    combinedWith: '"if" without "then"',
+    alternative: 'additionalProperties',
+    matches: (schema) => 'if' in schema && !('then' in schema),
   },
   unevaluatedItems: {
-    beside: 'contains, if, anyOf or oneOf',
-    instead: 'items',
-    isIn: (schema) => ['contains', 'if', 'anyOf', 'oneOf'].some((keyword) => keyword in schema),
+    combinedWith: 'contains, if, anyOf or oneOf',
+    alternative: 'items',
+    matches: (schema) => ['contains', 'if', 'anyOf', 'oneOf'].some((keyword) => keyword in schema),
   },
 };
 
@@ -31,16 +31,16 @@ export function rejectIfUnreliable(index: SchemaIndex): void {
         joinPointer(location, 'properties', '__proto__'),
         'a property of this name cannot be checked',
       );
-    for (const [keyword, { beside, instead, isIn }] of Object.entries(UNRELIABLE_COMBINATIONS)) {
+    for (const [keyword, { combinedWith, alternative, matches }] of Object.entries(UNRELIABLE_COMBINATIONS)) {
       if (
         index.dialect === '07' ||
         (schema[keyword] ?? true) === true ||
-        !collectInPlaceSchemas(index, location).some(isIn)
+        !collectInPlaceSchemas(index, location).some(matches)
       )
         continue;
       throw invalidSchemaError(
         joinPointer(location, keyword),
-        `is not supported together with ${beside}; use ${instead}`,
+        `is not supported together with ${combinedWith}; use ${alternative}`,
       );
     }
   }

@@ -20,11 +20,11 @@ import { indexSchema, type SchemaIndex } from './schema-index.ts';
 export type SchemaValidator = {
   index: SchemaIndex;
   /** Whether a value fits the schema at this location. */
-  fits(location: string, value: Value): boolean;
+  isValidAt(location: string, value: Value): boolean;
   /** Returns an instance's first few violations. They name paths and keywords, but never quote a value. */
-  faultsOf(instance: Value): readonly SchemaViolation[];
+  findViolations(instance: Value): readonly SchemaViolation[];
   /** Returns ajv's raw errors for parsed JSON. */
-  errorsOf(data: unknown): readonly ErrorObject[];
+  listRawErrors(data: unknown): readonly ErrorObject[];
 };
 
 export type SchemaViolation = { path: string; message: string };
@@ -95,9 +95,9 @@ export function compileSchema(schema: Value, patternBuffer?: PatternBuffer): Sch
   };
   return {
     index,
-    errorsOf: listRawErrors,
-    fits: (location, value) => compile(location)(toInstance(value)),
-    faultsOf(instance) {
+    listRawErrors,
+    isValidAt: (location, value) => compile(location)(toInstance(value)),
+    findViolations(instance) {
       return listRawErrors(toInstance(instance))
         .slice(0, MAX_VIOLATIONS)
         .map((error) => ({ path: error.instancePath, message: describeAjvError(error) }));

@@ -128,7 +128,7 @@ function createUnfold(index: SchemaValidator['index']) {
     if (typeof schema === 'bigint') return Number(schema);
     if (typeof schema !== 'object' || schema === null) return schema;
     const entries = Object.entries(schema).map(([key, value]): [string, unknown] => {
-      const target = key === '$ref' ? index.refOf(location) : undefined;
+      const target = key === '$ref' ? index.getRefTarget(location) : undefined;
       if (target === undefined) return [key, expand(value, `${location}/${key}`, levels)];
       return [key, levels === 0 ? '…' : unfold(target, levels - 1)];
     });
@@ -154,7 +154,11 @@ test('the result accepts exactly the same instances as the original schema', () 
         const after = compileSchema(schema);
         assert.deepEqual([...applied, ...leftOut.map(({ name }) => name)].sort(), [...saved.keys()].sort());
         for (const value of instances)
-          assert.equal(after.fits('', value), before.fits('', value), JSON.stringify(toPlain(value)));
+          assert.equal(
+            after.isValidAt('', value),
+            before.isValidAt('', value),
+            JSON.stringify(toPlain(value)),
+          );
         for (const name of applied) assert.ok(declaresPropertyInAnyBranch(after, '', name));
       },
     ),
@@ -173,7 +177,7 @@ test('referenced schemas look the same to their other users, and the input is no
       assert.equal(JSON.stringify(toPlain(before.index.at('') ?? null)), text);
       const digestTargets = (index: SchemaValidator['index']) => {
         const unfold = createUnfold(index);
-        const refTargets = index.locations.flatMap((location) => index.refOf(location) ?? []);
+        const refTargets = index.locations.flatMap((location) => index.getRefTarget(location) ?? []);
         return refTargets.map((target) => unfold(target, 3));
       };
       const [targetsBefore, targetsAfter] = [

@@ -263,12 +263,14 @@ describe('a template schema', () => {
   });
 
   test("reports an instance's violations without quoting its values", () => {
-    const { faultsOf } = compileSchema(fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }));
-    const violations = faultsOf(fromPlain({ port: 0, s: 'hidden' }));
+    const { findViolations } = compileSchema(
+      fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }),
+    );
+    const violations = findViolations(fromPlain({ port: 0, s: 'hidden' }));
     assert.deepEqual(violations.map(({ path }) => path).sort(), ['', '/port', '/s']);
     assert.ok(!JSON.stringify(violations).includes('hidden'));
-    assert.deepEqual(faultsOf(fromPlain({ z: 1, constructor: 1 })), []);
+    assert.deepEqual(findViolations(fromPlain({ z: 1, constructor: 1 })), []);
     const strange = compileSchema(fromPlain({ required: ['constructor'] }));
-    assert.equal(strange.faultsOf(fromPlain({})).length, 1, 'what a prototype has is no property');
+    assert.equal(strange.findViolations(fromPlain({})).length, 1, 'what a prototype has is no property');
   });
 });

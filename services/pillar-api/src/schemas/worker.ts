@@ -26,7 +26,7 @@ function buildReply(job: SchemaJob): SchemaReply {
 function runJob(job: SchemaJob): SchemaResult {
   if (job.kind === 'batch') return runBatch(job.jobs);
   if (job.kind === 'faults')
-    return { faults: getCachedValidator(job.schema).faultsOf(parseDeepValue(job.instance)) };
+    return { faults: getCachedValidator(job.schema).findViolations(parseDeepValue(job.instance)) };
   if (job.kind === 'cases') return runCases(job);
   const validator = compileSchema(parseDeepValue(job.schema), workerData as PatternBuffer);
   if (job.kind === 'check') {

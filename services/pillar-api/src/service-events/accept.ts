@@ -26,9 +26,9 @@ import { NoRoom, type StreamCapacity } from './room.ts';
 
 export type AcceptEventDeps = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
-  room: Pick<StreamCapacity, 'store'>;
-  eventSchemas: Pick<SchemaEngine, 'faultsOf'>;
-  events: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
+  streamCapacity: Pick<StreamCapacity, 'store'>;
+  eventSchemas: Pick<SchemaEngine, 'findViolations'>;
+  telemetry: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
   pace: EventPacer;
 };
 
@@ -56,7 +56,7 @@ export async function identifySender(
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function acceptEvent(
-  { bus, eventSchemas, events, pace }: AcceptEventDeps,
+  { bus, eventSchemas, telemetry, pace }: AcceptEventDeps,
   { service, rateKey }: EventSender,
   body: Value,
   call: CallContext,
@@ -73,7 +73,7 @@ export async function acceptEvent(
     const reason = getDeadLetterReason(error);
     if (reason === undefined) throw error;
     await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
-    events.serviceEvent(reason);
+    telemetry.serviceEvent(reason);
     throw error;
   }
 }
@@ -101,12 +101,12 @@ export async function storeEvent(
   await deps.pace(service.id);
   const stored = await publishServiceEvent(deps, { service: service.id, enrolment }, incoming, call).catch(
     (error) => {
-      if (error instanceof NoRoom) deps.events.serviceEvent('stream_full');
+      if (error instanceof NoRoom) deps.telemetry.serviceEvent('stream_full');
       throw error;
     },
   );
-  deps.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
-  if (!stored.duplicate) deps.events.eventPublished(service.id);
+  deps.telemetry.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
+  if (!stored.duplicate) deps.telemetry.eventPublished(service.id);
   const warnings = listEventWarnings(incoming.event);
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }

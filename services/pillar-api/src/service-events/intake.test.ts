@@ -26,7 +26,13 @@ function createTestIntake(store: (id: string) => unknown) {
     const ids = Array.from({ length: count }, (_, i) => `${service}-${i}`);
     const replyHandlers = { accept() {}, refuse: (status: number) => void state.refused.push(status) };
     for (const id of ids)
-      intake.take({ from: { service, enrolment: 'e' }, headers: { id }, payload, isPlain, ...replyHandlers });
+      intake.enqueue({
+        from: { service, enrolment: 'e' },
+        headers: { id },
+        payload,
+        isPlain,
+        ...replyHandlers,
+      });
     return ids;
   };
   return { intake, seen: state, send };

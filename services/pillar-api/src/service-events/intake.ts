@@ -18,15 +18,15 @@ export type IntakeSteps = {
 };
 
 /** Disposing of the intake stores the events that are waiting, and reports any that it has no time for. */
-type Intake = AsyncDisposable & { take(publication: Publication): void };
+type Intake = AsyncDisposable & { enqueue(publication: Publication): void };
 
-type QueueEntry = { publication: Publication; bytes: number; cameMs: number };
+type QueueEntry = { publication: Publication; bytes: number; receivedAtMs: number };
 /** One service's queue. `count` and `bytes` include the events that are being stored. */
 type ServiceQueue = {
   waiting: QueueEntry[];
   count: number;
   bytes: number;
-  moving: Promise<void> | undefined;
+  draining: Promise<void> | undefined;
 };
 
 /** An allowance for the objects that hold an event. */
@@ -56,13 +56,13 @@ export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () =
     queue.bytes += sign * bytes;
     totalBytes += sign * bytes;
   };
-  const canRetry = ({ publication, cameMs }: QueueEntry, error: ColonnadeError): boolean =>
+  const canRetry = ({ publication, receivedAtMs }: QueueEntry, error: ColonnadeError): boolean =>
     publication.isPlain &&
     error.retryable &&
     // The event has already waited for room.
     !(error instanceof NoRoom) &&
     !stopping.signal.aborted &&
-    nowMs() - cameMs < LIMITS.plainPublishMs;
+    nowMs() - receivedAtMs < LIMITS.plainPublishMs;
 
   /** @returns the entry, if it should be tried again */
   const settle = async (
@@ -97,16 +97,16 @@ export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () =
       queue.waiting.unshift(...retries);
       if (retries.length > 0) await pause(RETRY_PAUSE_MS, stopping.signal);
     }
-    queue.moving = undefined;
+    queue.draining = undefined;
   };
 
   return {
-    take(publication) {
+    enqueue(publication) {
       if (stopError !== undefined) return refuse(publication, stopError);
       const { service } = publication.from;
-      const queue = queues.get(service) ?? { waiting: [], count: 0, bytes: 0, moving: undefined };
+      const queue = queues.get(service) ?? { waiting: [], count: 0, bytes: 0, draining: undefined };
       queues.set(service, queue);
-      const entry = { publication, bytes: estimateBytes(publication), cameMs: nowMs() };
+      const entry = { publication, bytes: estimateBytes(publication), receivedAtMs: nowMs() };
       try {
         requireSpace(queue, entry, totalBytes);
         steps.admit(service);
@@ -115,12 +115,12 @@ export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () =
       }
       adjustUsage(queue, entry, 1);
       queue.waiting.push(entry);
-      queue.moving ??= drainQueue(service, queue);
+      queue.draining ??= drainQueue(service, queue);
     },
     async [Symbol.asyncDispose]() {
       stopping.abort();
       const drained = new AbortController();
-      void Promise.all(Array.from(queues.values(), ({ moving }) => moving)).then(() => drained.abort());
+      void Promise.all(Array.from(queues.values(), ({ draining }) => draining)).then(() => drained.abort());
       await pause(DRAIN_TIMEOUT_MS, drained.signal);
       const error = new ColonnadeError('unavailable', 'pillar-api is stopping');
       stopError = error;

@@ -1,7 +1,7 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
 import { LIMITS, readStoredEvent, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
 
-type StreamReader = Pick<Bus, 'readStream' | 'readStreamEnds'>;
+type StreamReader = Pick<Bus, 'readStream' | 'readStreamBounds'>;
 
 const EVENTS_PER_PAGE = 10;
 /** A search returns what it has after this long, and the caller may continue it. */
@@ -16,17 +16,17 @@ export async function findNewestEvents(
   service: string,
   search = '',
   fromSeq = Number.POSITIVE_INFINITY,
-): Promise<{ found: StoredMessage[]; nextSeq?: number }> {
+): Promise<{ messages: StoredMessage[]; nextSeq?: number }> {
   const messages: StoredMessage[] = [];
   const batchSize = search ? LIMITS.pageRows : 2 * EVENTS_PER_PAGE;
   let deadlineMs: number | undefined;
   for await (const message of readBackward(bus, serviceEventSubject(service, '>'), fromSeq, batchSize)) {
     const isLate = search !== '' && deadlineMs !== undefined && performance.now() > deadlineMs;
-    if (isLate || messages.length === EVENTS_PER_PAGE) return { found: messages, nextSeq: message.seq };
+    if (isLate || messages.length === EVENTS_PER_PAGE) return { messages, nextSeq: message.seq };
     deadlineMs ??= performance.now() + SEARCH_BUDGET_MS;
     if (search === '' || matchesSearch(message, search.toLowerCase())) messages.push(message);
   }
-  return { found: messages };
+  return { messages };
 }
 
 /** The data is not searched, because it may hold a secret that the caller is not shown. */
@@ -45,7 +45,7 @@ async function* readBackward(
   fromSeq: number,
   batchSize: number,
 ): AsyncGenerator<StoredMessage> {
-  const { firstSeq, lastSeq } = await bus.readStreamEnds(SERVICE_EVENTS_STREAM);
+  const { firstSeq, lastSeq } = await bus.readStreamBounds(SERVICE_EVENTS_STREAM);
   let endSeq = Math.min(fromSeq, lastSeq);
   const read = async (afterSeq: number, limit: number) => {
     const page = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq }, limit, subject });

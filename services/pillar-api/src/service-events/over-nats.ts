@@ -12,7 +12,7 @@ import { inPublishSpan } from './trace.ts';
 export type IntakeDeps = AcceptEventDeps & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
-  events: Pick<Telemetry, 'publishesDropped' | 'eventsRefused'>;
+  telemetry: Pick<Telemetry, 'publishesDropped' | 'eventsRefused'>;
 };
 
 /**
@@ -32,8 +32,8 @@ export function createIntakeSteps(deps: IntakeDeps, budgetMs: number): IntakeSte
       const service = deps.store.getService(name);
       return (publication) => checkPublication(deps, service, publication, budgetMs);
     },
-    refused: deps.events.eventsRefused,
-    dropped: deps.events.publishesDropped,
+    refused: deps.telemetry.eventsRefused,
+    dropped: deps.telemetry.publishesDropped,
   };
 }
 

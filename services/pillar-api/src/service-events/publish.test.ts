@@ -6,9 +6,12 @@ import { checkServiceEvent, type IncomingEvent } from './publish.ts';
 test('the refusal of an undeclared type names it, and the types that are declared', async () => {
   const service = { id: 'shop', types: [{ type: 'order.placed' }] } as unknown as ServiceRecord;
   const incoming = { event: { id: '1', type: 'order.created' }, dataJson: 'null' } as IncomingEvent;
-  await assert.rejects(checkServiceEvent({ faultsOf: () => assert.fail() }, 'shop', service, incoming), {
-    code: 'forbidden',
-    reason: 'event_type_refused',
-    message: /^type: "order\.created" is not declared, .* Its types: order\.placed\. /u,
-  });
+  await assert.rejects(
+    checkServiceEvent({ findViolations: () => assert.fail() }, 'shop', service, incoming),
+    {
+      code: 'forbidden',
+      reason: 'event_type_refused',
+      message: /^type: "order\.created" is not declared, .* Its types: order\.placed\. /u,
+    },
+  );
 });

@@ -36,7 +36,7 @@ export type IncomingEvent = { event: SentEvent; dataJson: string; trace?: TraceC
  * `overloaded`, `unavailable`
  */
 export async function checkServiceEvent(
-  schemas: Pick<SchemaEngine, 'faultsOf'>,
+  schemas: Pick<SchemaEngine, 'findViolations'>,
   caller: string,
   service: ServiceRecord,
   { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: IncomingEvent,
@@ -83,13 +83,13 @@ function describeDeclaredTypes(service: ServiceRecord): string {
  * Validates an event's data. An event that takes too long is rejected permanently, because a retry would time out too.
  */
 async function findViolations(
-  schemas: Pick<SchemaEngine, 'faultsOf'>,
+  schemas: Pick<SchemaEngine, 'findViolations'>,
   caller: string,
   schema: Value,
   data: Value,
 ) {
   try {
-    return await schemas.faultsOf(caller, schema, data);
+    return await schemas.findViolations(caller, schema, data);
   } catch (error) {
     if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
     throw new EventRefusal('schema_refused', 'unprocessable', `data: ${error.message}`, 'data');
@@ -102,7 +102,10 @@ async function findViolations(
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
-  { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<StreamCapacity, 'store'> },
+  {
+    bus,
+    streamCapacity,
+  }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; streamCapacity: Pick<StreamCapacity, 'store'> },
   sender: { service: string; enrolment: string },
   { event: sentEvent, dataJson, trace }: IncomingEvent,
   call: CallContext,
@@ -122,7 +125,7 @@ export async function publishServiceEvent(
     headers: { ...trace },
     allowDuplicate: true,
   };
-  return await room.store(message, call, async () => {
+  return await streamCapacity.store(message, call, async () => {
     // Fail early when disconnected. The NATS client would buffer the event and send it after reconnecting, even though
     // we had already told the service that publishing failed.
     if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');

@@ -36,7 +36,7 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
       );
       return messages.slice(0, Math.min(limit, world.pageRows));
     },
-    consumerState: async () => ({ ackedSeq: world.hooksUntil }),
+    readConsumerState: async () => ({ ackedSeq: world.hooksUntil }),
     async trimStream(_: string, untilSeq: number, subject = '>') {
       await world.beforeTrim();
       world.stored = world.stored.filter(
@@ -51,11 +51,11 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
     requestBudgetMs: 5000,
   });
   return Object.assign(world, {
-    make: capacity.make,
+    make: capacity.reclaim,
     store: (service: string, budgetMs = 600_000) =>
       capacity.store(buildMessage(service), startCall(budgetMs), async () => 'stored'),
-    async makeRoom() {
-      while ((await capacity.make()) === 'more');
+    async reclaimSpace() {
+      while ((await capacity.reclaim()) === 'more');
       return world.stored.map(({ seq }) => seq);
     },
   });
@@ -66,9 +66,9 @@ test('an event is removed only once the hooks and every inbox have it, and only 
   const services = Array.from({ length: 10 }, (_, index) => (index % 2 === 0 ? 'shop' : 'mill'));
   const world = setUpCapacity(services, (service) => (service === 'shop' ? 1 : 10));
   world.hooksUntil = 3;
-  assert.deepEqual(await world.makeRoom(), [3, 4, 5, 6, 7, 8, 9, 10]);
+  assert.deepEqual(await world.reclaimSpace(), [3, 4, 5, 6, 7, 8, 9, 10]);
   world.hooksUntil = 10;
-  assert.deepEqual(await world.makeRoom(), [3, 5, 7, 8, 9, 10]);
+  assert.deepEqual(await world.reclaimSpace(), [3, 5, 7, 8, 9, 10]);
 });
 
 test('a service that has long been rejected is not rejected while space is being freed', async (t) => {
@@ -78,11 +78,11 @@ test('a service that has long been rejected is not rejected while space is being
   const waitUntilPolled = (wakes = world.wakes) =>
     waitFor('the publisher to wait', () => world.wakes > wakes + 1);
   world.hooksUntil = 0;
-  await world.makeRoom();
+  await world.reclaimSpace();
   const rejection = assert.rejects(world.store('shop'), /is full for shop: hook-runner has not taken/u);
   await waitUntilPolled();
   nowMs += 5000;
-  await world.makeRoom();
+  await world.reclaimSpace();
   await rejection;
 
   world.hooksUntil = 10;
@@ -93,7 +93,7 @@ test('a service that has long been rejected is not rejected while space is being
     await Promise.race([waitUntilPolled(), storing]);
   };
   await waitUntilPolled();
-  await world.makeRoom();
+  await world.reclaimSpace();
   assert.equal(await storing, 'stored');
 });
 
@@ -105,6 +105,6 @@ test('a new process refuses only the service that fills the stream, before it ha
   assert.ok(world.reads < world.stored.length);
   await assert.rejects(world.store('shop', 1), /is full for shop: billing is behind/u);
   assert.equal(await world.store('mill', 1), 'stored');
-  assert.equal((await world.makeRoom()).length, 8);
+  assert.equal((await world.reclaimSpace()).length, 8);
   await assert.rejects(world.store('shop', 1), /is full for shop/u);
 });

@@ -15,10 +15,10 @@ import { type EventReader, findSlowestReader, trimHandledEvents } from './trim.t
 import { createUsageMeter, estimateEventBytes } from './usage.ts';
 
 export type StreamCapacityDeps = {
-  bus: Pick<Bus, 'readStream' | 'readStreamSpace' | 'trimStream' | 'consumerState'>;
+  bus: Pick<Bus, 'readStream' | 'readStreamSpace' | 'trimStream' | 'readConsumerState'>;
   /** Reads the position of each subscriber's inbox. */
   readInboxes(space: StreamSpace): Promise<EventReader[]>;
-  /** Wakes the job that calls `make`. */
+  /** Wakes the job that calls `reclaim`. */
   wake(): void;
   requestBudgetMs: number;
 };
@@ -29,7 +29,7 @@ export type StreamCapacity = {
    * Runs one round of the job: checks the stream, and removes handled events if space is short.
    * @throws ColonnadeError
    */
-  make(): Promise<NextRound>;
+  reclaim(): Promise<NextRound>;
   /**
    * Calls `publish` once there is room for the message's service. Each service's messages stay in order.
    * @throws ColonnadeError `bus_unavailable` if there is no room before the call's deadline, or any error from
@@ -64,7 +64,7 @@ type UsageSnapshot = {
   /** Bytes per service. If not measured, each service is assumed to hold the entire contents. */
   usage: Map<string, number> | undefined;
   /** The bytes per service that this process had finished publishing at that time. */
-  finished: Map<string, number>;
+  finishedBytes: Map<string, number>;
 };
 
 /** The key for the total across all services in the byte counts. */
@@ -87,7 +87,7 @@ export function createStreamCapacity({
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
 
   const countBytesSince = (baseline: UsageSnapshot, service: string) =>
-    (startedBytes.get(service) ?? 0) - (baseline.finished.get(service) ?? 0);
+    (startedBytes.get(service) ?? 0) - (baseline.finishedBytes.get(service) ?? 0);
 
   // Without a snapshot, or without permission to trim, only the server's own limit applies.
   const hasCapacity = (service: string, bytes: number): boolean => {
@@ -157,7 +157,7 @@ export function createStreamCapacity({
   const trim = async (space: StreamSpace): Promise<boolean> => {
     if (forbidden !== undefined && performance.now() < forbidden.untilMs) return false;
     const [{ ackedSeq }, inboxes] = await Promise.all([
-      bus.consumerState(serviceHooksConsumer),
+      bus.readConsumerState(serviceHooksConsumer),
       readInboxes(space),
     ]);
     readers = [{ why: 'hook-runner has not taken its events yet', handledUntil: () => ackedSeq }, ...inboxes];
@@ -173,8 +173,8 @@ export function createStreamCapacity({
   };
 
   return {
-    async make() {
-      const before = { atMs: performance.now(), finished: new Map(finishedBytes) };
+    async reclaim() {
+      const before = { atMs: performance.now(), finishedBytes: new Map(finishedBytes) };
       const space = await bus.readStreamSpace(SERVICE_EVENTS_STREAM).catch((error) => {
         snapshot = undefined;
         throw error;

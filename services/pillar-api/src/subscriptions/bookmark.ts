@@ -5,7 +5,7 @@ import type { SourceStream, Subscriber } from './subscriber.ts';
 type BookmarkMove = {
   seq: number;
   atMs: number;
-  stretches?: BacklogRange[];
+  ranges?: BacklogRange[];
   /** The part of the stream's capacity that the move passes. Without it, the move is due to be stored at once. */
   share?: number | undefined;
   hasDelivered?: boolean;
@@ -21,7 +21,7 @@ export type Bookmark = {
   /** Whether the stored copy is so far behind that it gets in the way of trimming. */
   isFarAhead(): boolean;
   /** Makes any unstored progress due at once. */
-  hurry(): void;
+  markDue(): void;
   /** @returns the milliseconds until it should be called again */
   storeIfDue(): Promise<number>;
 };
@@ -52,14 +52,14 @@ export async function openBookmark(
   return {
     progress,
     isFarAhead,
-    move(source, { seq, atMs, stretches = [], share = 1, hasDelivered = false }) {
+    move(source, { seq, atMs, ranges = [], share = 1, hasDelivered = false }) {
       progress.position[source] = { seq, atMs: Math.max(atMs, progress.position[source].atMs) };
-      progress.backlog[source] = stretches;
+      progress.backlog[source] = ranges;
       unstored ??= { share: 0, hasDelivered };
       unstored.share += share;
       unstored.hasDelivered ||= hasDelivered;
     },
-    hurry() {
+    markDue() {
       if (unstored !== undefined) unstored.share = 1;
     },
     async storeIfDue() {

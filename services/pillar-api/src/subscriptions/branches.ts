@@ -16,8 +16,8 @@ export type BranchDeps = {
   store: Pick<EstateStore, 'listCollections' | 'readOutbox'>;
 };
 
-/** A collection's position in the tree, up to and including the clock `until`. */
-type TreePosition = { id: string; parentId: string | undefined; until: number };
+/** A collection's position in the tree, up to and including the clock `untilClock`. */
+type TreePosition = { id: string; parentId: string | undefined; untilClock: number };
 
 /** The events that can move or remove a collection. */
 const POSITION_EVENT_TYPES = ['collection.deleted', 'collection.updated'] as const;
@@ -42,14 +42,14 @@ export async function readBranchLookup({ bus, store }: BranchDeps, afterSeq: num
   ];
   const positionsById = Map.groupBy(
     [
-      ...pastPositions.sort((a, b) => a.until - b.until),
-      ...collections.map(({ id, parentId }) => ({ id, parentId, until: Number.POSITIVE_INFINITY })),
+      ...pastPositions.sort((a, b) => a.untilClock - b.untilClock),
+      ...collections.map(({ id, parentId }) => ({ id, parentId, untilClock: Number.POSITIVE_INFINITY })),
     ],
     ({ id }) => id,
   );
   const getBranch = (id: string | undefined, clock: number, branch: string[] = []): string[] => {
     if (id === undefined || branch.includes(id)) return branch;
-    const position = positionsById.get(id)?.find(({ until }) => until >= clock);
+    const position = positionsById.get(id)?.find(({ untilClock }) => untilClock >= clock);
     if (position === undefined && outbox.length === LIMITS.pageRows)
       throw new ColonnadeError('unavailable', 'the deletion of a collection is still waiting in the outbox');
     return getBranch(position?.parentId, clock, [...branch, id]);
@@ -84,6 +84,6 @@ function toPastPositions(type: string, data: Value, clock: number): TreePosition
   const collection = zParents.safeParse(data).data;
   if (collection === undefined) return [];
   const { id, parent_id, from } = collection;
-  if (type === 'collection.deleted') return [{ id, parentId: parent_id ?? undefined, until: clock }];
-  return from === undefined ? [] : [{ id, parentId: from.parent_id ?? undefined, until: clock - 1 }];
+  if (type === 'collection.deleted') return [{ id, parentId: parent_id ?? undefined, untilClock: clock }];
+  return from === undefined ? [] : [{ id, parentId: from.parent_id ?? undefined, untilClock: clock - 1 }];
 }

@@ -30,7 +30,7 @@ export async function serveSubscriber(
 ): Promise<NextRound> {
   const { exchange, scan, store, telemetry } = deps;
   const { service, id, wants } = subscriber;
-  const inbox = exchange.inboxOf(service);
+  const inbox = exchange.getInbox(service);
   // The roster can be a second behind, and preparing the inbox of an ended subscription would delete its successor's.
   const record = await store.getService(service);
   if (record === undefined || toSubscriber(record)?.id !== id) return;
@@ -40,21 +40,21 @@ export async function serveSubscriber(
   const reset = new AbortController();
   listeners.use(inbox.watch((notice) => notice === 'reset' && reset.abort()));
   const signal = AbortSignal.any([round.signal, reset.signal]);
-  const usage = await inbox.readFill();
+  const usage = await inbox.readUsage();
   if (usage.subscription !== id) return;
   const push =
     wants.webhook === undefined ? undefined : await openWebhookPush(deps, subscriber, wants.webhook, inbox);
-  const feed = await openFeed(deps, subscriber, { inbox, fill: usage }, { ...round, signal });
+  const feed = await openFeed(deps, subscriber, { inbox, usage }, { ...round, signal });
   const sweep = createSweep(inbox, usage, (count) => telemetry.deadLettered(service, count));
   const jobs = {
     fillInbox: { run: feed.fill },
     moveDeadLetters: { run: sweep.run },
     postToWebhook: { run: (jobRound: JobRound) => push?.post(jobRound.signal) },
   };
-  telemetry.serving(service);
+  telemetry.initSubscriber(service);
   await runJobsTogether(jobs, signal, ({ fillInbox, moveDeadLetters }) => {
-    listeners.use(scan.listen((source, summary) => feed.notice(source, summary) && fillInbox.wake()));
-    listeners.use(inbox.watch(() => sweep.expect() && moveDeadLetters.wake()));
+    listeners.use(scan.listen((source, summary) => feed.onScanned(source, summary) && fillInbox.wake()));
+    listeners.use(inbox.watch(() => sweep.schedule() && moveDeadLetters.wake()));
   });
   // The exchange may have lost events that the position in memory has already passed.
   if (reset.signal.aborted) return { pauseMs: 100 };
@@ -74,7 +74,7 @@ function createSweep(inbox: Inbox, usage: InboxUsage, report: (count: number) =>
      * Plans several sweeps, because an advisory can arrive here before the inbox has stored it.
      * @returns whether the job must be woken
      */
-    expect(): boolean {
+    schedule(): boolean {
       const isIdle = remainingSweeps === 0;
       remainingSweeps = 4;
       return isIdle;

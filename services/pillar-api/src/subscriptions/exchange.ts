@@ -37,7 +37,7 @@ type ExchangeDeps = IntakeDeps & {
   bus: Bus;
   kms: Kms;
   rates: RateLimiter;
-  events: Telemetry;
+  telemetry: Telemetry;
   health: Health;
   fitness: FitnessMonitor;
   logger: Logger;
@@ -80,8 +80,8 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
         logger: deps.logger,
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,
-        admit: (...login) => authenticateClient(deps, ...login),
-        take: config.apiRole === 'api' ? undefined : intake.take,
+        authenticate: (...login) => authenticateClient(deps, ...login),
+        onPublication: config.apiRole === 'api' ? undefined : intake.enqueue,
         fitness: deps.fitness,
       });
       connection.exchange = await connection.connecting;
@@ -90,10 +90,10 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
       if (connection.exchange?.isConnected()) connection.exchange.heartbeat();
     },
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
-    deliveryParts(): DeliveryDeps | undefined {
+    getDeliveryDeps(): DeliveryDeps | undefined {
       const { exchange } = connection;
       if (access === undefined || exchange === undefined) return undefined;
-      const { store, bus, events } = deps;
+      const { store, bus, telemetry } = deps;
       const { inboxEvents, webhookOrigins } = config;
       return {
         store,
@@ -102,14 +102,14 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
         key: access.key,
         inboxEvents,
         webhookOrigins,
-        telemetry: events.delivery,
+        telemetry: telemetry.delivery,
       };
     },
     /**
      * Reads each subscriber's position in the service event stream.
      * @throws ColonnadeError `unavailable`
      */
-    readReaders: (ends: StreamBounds) =>
+    readInboxReaders: (ends: StreamBounds) =>
       readInboxReaders(
         deps.store,
         connection.exchange?.isConnected() ? connection.exchange : undefined,
@@ -139,7 +139,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
       connection.delivered = Promise.allSettled([delivering]);
       return delivering;
     },
-    secretOf: (subscriber: Subscriber) =>
+    getWebhookSecret: (subscriber: Subscriber) =>
       `whsec_${deriveWebhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
       await using exchange = await connection.connecting?.catch(() => undefined);
@@ -147,7 +147,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
         connection.delivered,
         pause(FINAL_WRITES_TIMEOUT_MS, undefined, { ref: false }),
       ]);
-      await exchange?.stopTaking();
+      await exchange?.drainPublications();
       await intake[Symbol.asyncDispose]();
       if (exchange?.isConnected()) await delivered;
     },
@@ -194,7 +194,7 @@ function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Exch
 
 /** Checks the store first, so that a login from an unknown client puts no load on crypto-kms. */
 async function authenticateClient(
-  { store, kms, rates, events }: ExchangeDeps,
+  { store, kms, rates, telemetry }: ExchangeDeps,
   service: string,
   key: string,
   address: string,
@@ -209,7 +209,7 @@ async function authenticateClient(
     recordAcceptedKey(rates, key);
     return workload.kind === 'service' && workload.service === service ? { service, enrolment } : undefined;
   } catch (error) {
-    events.delivery.loginRefused(service, toColonnadeError(error).message);
+    telemetry.delivery.loginRefused(service, toColonnadeError(error).message);
     return undefined;
   }
 }

@@ -14,7 +14,7 @@ async function openShopFeed(checkLease: () => void = () => {}) {
   let lastSeq = 0;
   const size = { messages: 0, createdMs: 1, maxAgeMs: 0, bytes: 0, maxBytes: 0 };
   const bus: PageBus = {
-    readStreamEnds: async (name) => ({
+    readStreamBounds: async (name) => ({
       ...size,
       firstSeq: stream[0]?.seq ?? lastSeq + 1,
       lastSeq: name === SOURCE ? lastSeq : 0,
@@ -37,8 +37,8 @@ async function openShopFeed(checkLease: () => void = () => {}) {
   } as Subscriber;
   const usage = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
   const round = { signal: new AbortController().signal, checkLease };
-  const feed = await openFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, fill: usage }, round);
-  scan.listen(feed.notice);
+  const feed = await openFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, usage }, round);
+  scan.listen(feed.onScanned);
   await scan.read();
   const publish = (type: string): void => {
     const payload = Buffer.from(JSON.stringify({ specversion: '1.0', id: type, source: 'shop', type }));

@@ -31,7 +31,7 @@ type Feed = {
    * Moves past a run that has nothing for this subscriber, without any I/O.
    * @returns whether the job must be woken
    */
-  notice(source: SourceStream, summary: PageSummary | undefined): boolean;
+  onScanned(source: SourceStream, summary: PageSummary | undefined): boolean;
   /** Runs one round of the job, which copies a page of each stream. */
   fill(): Promise<NextRound>;
   /** Stores the position, after the job has stopped. */
@@ -47,20 +47,21 @@ const RETRY_MS = 100;
  * @param round its signal must abort before the scan passes a change of the subscription
  */
 export async function openFeed(
-  { bus, store, scan, telemetry, inboxEvents }: FeedDeps & { scan: Pick<StreamScanner, 'scanned'> },
+  { bus, store, scan, telemetry, inboxEvents }: FeedDeps & { scan: Pick<StreamScanner, 'getScanned'> },
   subscriber: Subscriber,
-  { inbox, fill }: { inbox: Inbox; fill: InboxUsage },
+  { inbox, usage }: { inbox: Inbox; usage: InboxUsage },
   { signal, checkLease }: JobRound,
 ): Promise<Feed> {
   const { service, id, wants } = subscriber;
-  const bookmark = await openBookmark(inbox, subscriber, fill.incarnation);
+  const bookmark = await openBookmark(inbox, subscriber, usage.incarnation);
   const { progress } = bookmark;
   const { position, backlog } = progress;
-  const inboxCapacity = trackInboxCapacity(inbox, fill, inboxEvents);
+  const inboxCapacity = trackInboxCapacity(inbox, usage, inboxEvents);
   const matches = createSubjectMatcher(wants.events);
   const isWanted = (source: SourceStream) =>
     wants.events.some((pattern) => pattern.includes(':') === (source === SERVICE_EVENTS_STREAM));
-  const isBehind = (source: SourceStream) => position[source].seq < (scan.scanned(source)?.ends.lastSeq ?? 0);
+  const isBehind = (source: SourceStream) =>
+    position[source].seq < (scan.getScanned(source)?.ends.lastSeq ?? 0);
 
   const select = async (source: SourceStream, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
@@ -85,7 +86,7 @@ export async function openFeed(
     const batch =
       missed === 0 ? events : [buildGapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed), ...events];
     await traceEnqueue(service, events, () => inbox.put(batch));
-    inboxCapacity.use(batch);
+    inboxCapacity.recordAdded(batch);
     telemetry.delivered(service, events.length);
   };
   const countAhead = async (source: SourceStream, { ends, pages }: ScannedStream) => {
@@ -94,7 +95,7 @@ export async function openFeed(
     if (untilSeq === afterSeq) return false;
     const ranges = addPageToBacklog(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
     const seq = ranges.length > 0 ? position[source].seq : untilSeq;
-    bookmark.move(source, { seq, atMs: ends.createdMs, stretches: ranges });
+    bookmark.move(source, { seq, atMs: ends.createdMs, ranges });
     return true;
   };
   const copy = async (source: SourceStream, { ends, pages }: ScannedStream, freeSlots: number) => {
@@ -117,7 +118,7 @@ export async function openFeed(
     bookmark.move(source, {
       seq: untilSeq,
       atMs: page.at(-1)?.storedAtMs ?? ends.createdMs,
-      stretches: left,
+      ranges: left,
       share: isRoutine ? toCapacityShare(estimatePageBytes(page), ends) : undefined,
       hasDelivered: events.length > 0,
     });
@@ -125,10 +126,10 @@ export async function openFeed(
   };
   const restartIfReplaced = async (source: SourceStream) => {
     // The scan may be behind the position, and so may a newly elected leader, so ask twice more.
-    if (!isStreamLikelyReplaced(await bus.readStreamEnds(source), progress, source)) return false;
+    if (!isStreamLikelyReplaced(await bus.readStreamBounds(source), progress, source)) return false;
     await pause(CLUSTER_SKEW_MS, signal);
     signal.throwIfAborted();
-    const ends = await bus.readStreamEnds(source);
+    const ends = await bus.readStreamBounds(source);
     if (!isStreamLikelyReplaced(ends, progress, source)) return false;
     if (isWanted(source)) await enqueue(source, null, []);
     bookmark.move(source, { seq: Math.max(0, ends.firstSeq - 1), atMs: ends.createdMs });
@@ -136,7 +137,7 @@ export async function openFeed(
   };
   /** Returns whether the feed has moved. */
   const step = async (source: SourceStream): Promise<boolean> => {
-    const scanned = scan.scanned(source);
+    const scanned = scan.getScanned(source);
     if (scanned === undefined || signal.aborted) return false;
     const { lastSeq, createdMs } = scanned.ends;
     if (isStreamLikelyReplaced(scanned.ends, progress, source)) return await restartIfReplaced(source);
@@ -145,18 +146,20 @@ export async function openFeed(
       bookmark.move(source, { seq: lastSeq, atMs: createdMs });
       return true;
     }
-    const freeSlots = await inboxCapacity.find(Math.min(lastSeq - position[source].seq, LIMITS.pageRows));
+    const freeSlots = await inboxCapacity.countFree(
+      Math.min(lastSeq - position[source].seq, LIMITS.pageRows),
+    );
     // A lagging inbox must keep counting its events, or it would prevent other services' events from being removed.
     const hasCounted =
       (freeSlots === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, scanned));
     return freeSlots === 0 ? hasCounted : await copy(source, scanned, freeSlots);
   };
   return {
-    notice(source, summary) {
-      const ends = scan.scanned(source)?.ends;
+    onScanned(source, summary) {
+      const ends = scan.getScanned(source)?.ends;
       if (signal.aborted || ends === undefined) return false;
       // The stream may have shrunk, which makes the unstored part a larger share of it.
-      if (summary === undefined) bookmark.hurry();
+      if (summary === undefined) bookmark.markDue();
       if (summary === undefined || isStreamLikelyReplaced(ends, progress, source)) return true;
       // A feed with a backlog polls, unless it was waiting for the scan to reach it.
       if (backlog[source]?.length) return position[source].seq >= summary.afterSeq;
@@ -177,7 +180,7 @@ export async function openFeed(
       return hasMoved ? 'more' : { pauseMs: RETRY_MS };
     },
     async store() {
-      bookmark.hurry();
+      bookmark.markDue();
       await bookmark.storeIfDue();
     },
   };

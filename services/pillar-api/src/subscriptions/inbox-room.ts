@@ -1,15 +1,15 @@
 import type { Inbox } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 
-export type InboxUsage = Awaited<ReturnType<Inbox['readFill']>>;
+export type InboxUsage = Awaited<ReturnType<Inbox['readUsage']>>;
 
 type InboxCapacity = {
   /**
    * Returns a number of events that certainly fit. It is exact if it is less than `needed`.
    * @throws Error if the inbox was replaced
    */
-  find(needed: number): Promise<number>;
-  use(events: readonly { payload: string }[]): void;
+  countFree(needed: number): Promise<number>;
+  recordAdded(events: readonly { payload: string }[]): void;
 };
 
 /** Allows for the subject and headers of a stored event. */
@@ -21,7 +21,7 @@ export function countFreeSlots({ events, dead, bytes }: InboxUsage, inboxEvents:
 
 /** @throws Error if the inbox was replaced since `before` */
 export async function rereadInboxUsage(inbox: Inbox, before: InboxUsage): Promise<InboxUsage> {
-  const usage = await inbox.readFill();
+  const usage = await inbox.readUsage();
   if (usage.incarnation !== before.incarnation) throw new Error('the inbox was lost');
   return usage;
 }
@@ -34,11 +34,11 @@ export function trackInboxCapacity(
 ): InboxCapacity {
   let usage = { ...initialUsage };
   return {
-    async find(needed) {
+    async countFree(needed) {
       if (countFreeSlots(usage, inboxEvents) < needed) usage = await rereadInboxUsage(inbox, initialUsage);
       return countFreeSlots(usage, inboxEvents);
     },
-    use(events) {
+    recordAdded(events) {
       usage.events += events.length;
       for (const { payload } of events) usage.bytes += Buffer.byteLength(payload) + OVERHEAD_BYTES;
     },

@@ -33,7 +33,7 @@ export async function deliverEvents(
     ...createFailureReporters(telemetry),
   };
   const readRoster = createRosterReader(deps.store);
-  const scan = createStreamScanner(deps.bus, async () => workers.match(await readRoster()));
+  const scan = createStreamScanner(deps.bus, async () => workers.reconcile(await readRoster()));
   const workers: DeliveryWorkers = createDeliveryWorkers((subscriber, checkLease) =>
     startJob({
       ...whileConnected,
@@ -44,14 +44,14 @@ export async function deliverEvents(
   );
   using deliverers = exchange.joinDeliverers();
   const holdGroup = (group: number): Job => {
-    const isAssigned = () => exchange.isConnected() && deliverers.isOurTurn(group);
+    const isAssigned = () => exchange.isConnected() && deliverers.ownsSlot(group);
     return {
       everyMs: REBALANCE_INTERVAL_MS,
       when: isAssigned,
       lease: toGroupLease(lease, group),
       async run(round) {
         // The subscriptions may have changed while the exchange was unreachable.
-        workers.match(await readRoster());
+        workers.reconcile(await readRoster());
         using _counted = telemetry.countGroup();
         await using _serving = workers.serve(group, round.checkLease);
         while (isAssigned() && !round.signal.aborted)
@@ -73,7 +73,7 @@ export async function deliverEvents(
       // One process is enough for this.
       disconnectRevoked: {
         ...whileConnected,
-        run: async () => (workers.serves(0) ? disconnectRevoked(deps, await readRoster()) : undefined),
+        run: async () => (workers.isServing(0) ? disconnectRevoked(deps, await readRoster()) : undefined),
       },
     },
     telemetry,
@@ -90,10 +90,10 @@ async function reconcileWorkers(
   // List inboxes first, so that one created in between is not mistaken for a leftover.
   const inboxes = await exchange.listInboxes();
   const roster = await readRoster();
-  workers.match(roster);
+  workers.reconcile(roster);
   for (const service of inboxes)
-    if (roster.get(service)?.subscription === undefined && workers.serves(getDeliveryGroup(service)))
-      await exchange.inboxOf(service).delete();
+    if (roster.get(service)?.subscription === undefined && workers.isServing(getDeliveryGroup(service)))
+      await exchange.getInbox(service).delete();
 }
 
 /** Closes the connections of hosts whose enrollment was revoked. */

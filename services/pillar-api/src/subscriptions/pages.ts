@@ -1,7 +1,7 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
 import type { SourceStream } from './subscriber.ts';
 
-export type PageBus = Pick<Bus, 'readStream' | 'readStreamEnds'>;
+export type PageBus = Pick<Bus, 'readStream' | 'readStreamBounds'>;
 export type PageRange = { afterSeq: number; endSeq: number; limit: number };
 /** Any other events up to `untilSeq` have been removed. */
 export type StreamPage = { page: StoredMessage[]; untilSeq: number };
@@ -34,7 +34,7 @@ export async function readStreamPage(
   const last = messages.at(-1);
   if (last !== undefined) return { page, untilSeq: Math.min(last.seq, endSeq) };
   // A lagging cluster member also returns nothing. Only the leader knows whether the events are really gone.
-  const { firstSeq } = await bus.readStreamEnds(source);
+  const { firstSeq } = await bus.readStreamBounds(source);
   return { page, untilSeq: Math.min(endSeq, Math.max(afterSeq, firstSeq - 1)) };
 }
 

@@ -60,7 +60,7 @@ export async function openWebhookPush(
 ): Promise<WebhookPush> {
   const { service } = subscriber;
   const secret = deriveWebhookSecret(key, subscriber);
-  const inFlight = new Map<InboxEvent, { ended: Promise<void>; prolongedMs: number }>();
+  const inFlight = new Map<InboxEvent, { done: Promise<void>; extendedAtMs: number }>();
   const errors: unknown[] = [];
   let state = await readWebhookState(inbox, url);
   let lastWrite = { state, atMs: Number.NEGATIVE_INFINITY };
@@ -93,16 +93,19 @@ export async function openWebhookPush(
       return await inbox.acknowledge([event.receipt]);
     }
     if (signal.aborted) return;
-    const { why, pauseMs } = failure;
-    updateState({ error: { why, atMs: Date.now() }, failingSinceMs: state.failingSinceMs ?? Date.now() });
+    const { reason, pauseMs } = failure;
+    updateState({
+      error: { why: reason, atMs: Date.now() },
+      failingSinceMs: state.failingSinceMs ?? Date.now(),
+    });
     if (pauseMs > 0) updateState({ pausedUntilMs: Math.max(state.pausedUntilMs ?? 0, Date.now() + pauseMs) });
     telemetry.webhookFailed(
       service,
       JSON.parse(Buffer.from(event.payload).toString()).id,
       event.attempt,
-      why,
+      reason,
     );
-    if (await inbox.deadLetterIfLast(event, why)) telemetry.deadLettered(service, 1);
+    if (await inbox.deadLetterIfLast(event, reason)) telemetry.deadLettered(service, 1);
   };
 
   const successStateMs = SUCCESS_STATE_SYNC_MS * (1 - Math.random() / 2);
@@ -129,7 +132,7 @@ export async function openWebhookPush(
     const done = inAttemptSpan(service, event, () => post(event, signal))
       .catch((error) => void errors.push(error))
       .finally(() => inFlight.delete(event));
-    inFlight.set(event, { ended: done, prolongedMs: extendedAtMs });
+    inFlight.set(event, { done, extendedAtMs });
   };
 
   /** The position moves past an event that fails again, so that it cannot block the others. */
@@ -156,9 +159,9 @@ export async function openWebhookPush(
     if (errors.length > 0) throw errors.splice(0)[0];
     await syncState();
     for (const [event, request] of inFlight) {
-      if (performance.now() - request.prolongedMs < EXTEND_INTERVAL_MS) continue;
-      inbox.prolong(event);
-      request.prolongedMs = performance.now();
+      if (performance.now() - request.extendedAtMs < EXTEND_INTERVAL_MS) continue;
+      inbox.extendAckDeadline(event);
+      request.extendedAtMs = performance.now();
     }
     if (isPaused(state) && inFlight.size === 0 && state === lastWrite.state)
       return { pauseMs: STATE_SYNC_MS };
@@ -174,7 +177,7 @@ export async function openWebhookPush(
       remainingSlots === 0 ? [] : await inbox.take(remainingSlots, inFlight.size === 0 ? waitMs : 0, signal);
     for (const event of events) startRequest(event, signal, performance.now());
     if (inFlight.size > 0)
-      await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(inFlight.values(), ({ ended }) => ended)]);
+      await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(inFlight.values(), ({ done }) => done)]);
     return 'more';
   };
   return {

@@ -23,7 +23,7 @@ const storedProgress = {
 /** Returns the position up to which the events of shop, mill and bank have been handled. */
 async function readHandledSeqs(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
   const exchange = readFill && {
-    inboxOf: () => ({ readFill, readPosition: async () => JSON.stringify(storedProgress) }),
+    getInbox: () => ({ readUsage: readFill, readPosition: async () => JSON.stringify(storedProgress) }),
   };
   const [reader] = await readInboxReaders(
     store,

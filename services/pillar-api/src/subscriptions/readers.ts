@@ -33,8 +33,8 @@ export async function readInboxReaders(
 }
 
 async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise<InboxProgress | undefined> {
-  const inbox = exchange.inboxOf(subscriber.service);
-  const { subscription, incarnation } = await inbox.readFill();
+  const inbox = exchange.getInbox(subscriber.service);
+  const { subscription, incarnation } = await inbox.readUsage();
   return subscription === subscriber.id ? await readProgress(inbox, subscriber, incarnation) : undefined;
 }
 

@@ -18,7 +18,7 @@ export function trackReadyInboxes(): UseInbox {
   const readyInboxes = new Map<string, ReadyInbox>();
   const prepare = async (inbox: Inbox, id: string): Promise<ReadyInbox> => {
     // If either read fails, `prepare` repairs the inbox or throws the cause.
-    const [fill] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]).catch(() => []);
+    const [fill] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]).catch(() => []);
     if (fill?.subscription !== id) await inbox.prepare(id);
     const watcher = inbox.watch((notice) => notice === 'reset' && forget());
     const timer = setTimeout(forget, READY_TTL_MS * (1 - Math.random() / 2)).unref();
@@ -31,7 +31,7 @@ export function trackReadyInboxes(): UseInbox {
     return { inbox, forget };
   };
   return async (exchange, { service, id }, work) => {
-    const { inbox, forget } = readyInboxes.get(id) ?? (await prepare(exchange.inboxOf(service), id));
+    const { inbox, forget } = readyInboxes.get(id) ?? (await prepare(exchange.getInbox(service), id));
     try {
       return await work(inbox);
     } catch (error) {

@@ -10,14 +10,14 @@ export type ServiceRoster = ReadonlyMap<string, { subscription?: string; enrolme
  * same object for as long as the estate's clock has not moved.
  */
 export function createRosterReader(store: RosterStore): () => Promise<ServiceRoster> {
-  let cached: { at: string; roster: ServiceRoster } | undefined;
+  let cached: { version: string; roster: ServiceRoster } | undefined;
   let lastRead: Promise<unknown> = Promise.resolve();
   const read = async (): Promise<ServiceRoster> => {
     const { clock } = await readChanges(store, undefined);
     const version = `${clock.incarnation} ${clock.tick}`;
-    if (cached?.at !== version)
+    if (cached?.version !== version)
       cached = {
-        at: version,
+        version,
         roster: new Map((await readServices(store)).map((service) => [service.id, service])),
       };
     return cached.roster;

@@ -10,7 +10,7 @@ import { createStreamScanner } from './scan.ts';
 function createFakeBus(seqs: number[], log: string[]): PageBus {
   const size = { firstSeq: 1, messages: 0, createdMs: 1, maxAgeMs: 0, bytes: 0, maxBytes: 0 };
   return {
-    readStreamEnds: async (name) => ({ ...size, lastSeq: name === SOURCE ? (seqs.at(-1) ?? 0) : 0 }),
+    readStreamBounds: async (name) => ({ ...size, lastSeq: name === SOURCE ? (seqs.at(-1) ?? 0) : 0 }),
     async readStream(_, { from, limit }) {
       log.push('read');
       const pageSeqs = seqs.filter((seq) => 'afterSeq' in from && seq > from.afterSeq).slice(0, limit);

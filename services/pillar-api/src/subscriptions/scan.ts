@@ -19,12 +19,16 @@ export type PageSummary = {
 
 /** Gets no run if something happened that every feed must look at, such as a hole or a replaced stream. */
 type Listener = (source: SourceStream, summary: PageSummary | undefined) => void;
-type ScanStep = ScannedStream & { source: SourceStream; run?: PageSummary | undefined; hasMore?: boolean };
+type ScanStep = ScannedStream & {
+  source: SourceStream;
+  summary?: PageSummary | undefined;
+  hasMore?: boolean;
+};
 
 export type StreamScanner = {
   /** Runs one round of the job, which reads a page of each stream. */
   read(): Promise<NextRound>;
-  scanned(source: SourceStream): ScannedStream | undefined;
+  getScanned(source: SourceStream): ScannedStream | undefined;
   listen(listener: Listener): Disposable;
 };
 
@@ -48,13 +52,13 @@ export function createStreamScanner(bus: PageBus, stopOutdated: () => Promise<vo
       if (steps.length === 0) return;
       // Check after reading, so that an event published after a subscription changed is filtered by the new one.
       await stopOutdated();
-      for (const { source, ends, pages, run: summary } of steps) {
+      for (const { source, ends, pages, summary } of steps) {
         streams.set(source, { ends, pages });
         for (const listener of listeners) listener(source, summary);
       }
       return steps.some(({ hasMore }) => hasMore) ? 'more' : { pauseMs: BUSY_PAUSE_MS };
     },
-    scanned: (source) => streams.get(source),
+    getScanned: (source) => streams.get(source),
     listen(listener) {
       listeners.add(listener);
       return { [Symbol.dispose]: () => void listeners.delete(listener) };
@@ -68,7 +72,7 @@ async function readStep(
   source: SourceStream,
   before: ScannedStream | undefined,
 ): Promise<ScanStep | undefined> {
-  const ends = await bus.readStreamEnds(source);
+  const ends = await bus.readStreamBounds(source);
   if (before === undefined || !isContinuation(before.ends, ends))
     return { source, ends, pages: createPageCache(bus, source) };
   const { pages } = before;
@@ -77,13 +81,7 @@ async function readStep(
   const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
   if (untilSeq === afterSeq) return undefined;
   const summary = summarizePage(page, afterSeq, untilSeq);
-  return {
-    source,
-    ends: { ...ends, lastSeq: untilSeq },
-    pages,
-    run: summary,
-    hasMore: untilSeq < ends.lastSeq,
-  };
+  return { source, ends: { ...ends, lastSeq: untilSeq }, pages, summary, hasMore: untilSeq < ends.lastSeq };
 }
 
 function isContinuation(previous: StreamSize, current: StreamSize): boolean {

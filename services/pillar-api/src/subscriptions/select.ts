@@ -93,8 +93,8 @@ export function selectEvents(
 }
 
 function crossesScope(data: ValueObject, canSee: VisibilityCheck): boolean {
-  const { now, before } = getEventTargets('collection', data);
-  return now !== undefined && before !== undefined && canSee(now) !== canSee(before, 'before');
+  const { current, previous } = getEventTargets('collection', data);
+  return current !== undefined && previous !== undefined && canSee(current) !== canSee(previous, 'before');
 }
 
 /**
@@ -114,22 +114,22 @@ function filterToScope(
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
   const [kind = ''] = type.split('.');
-  const { now, before } = getEventTargets(kind, fullData);
+  const { current, previous } = getEventTargets(kind, fullData);
   // If a pillar or collection enters or leaves the scope, the subscriber sees only the location that is in scope.
-  const origin = before !== undefined && canSee(before, 'before') ? { from } : undefined;
-  if (now !== undefined && canSee(now)) return { ...data, ...origin };
+  const origin = previous !== undefined && canSee(previous, 'before') ? { from } : undefined;
+  if (current !== undefined && canSee(current)) return { ...data, ...origin };
   const key = kind === 'pillar' ? 'pid' : 'id';
   return origin && { [key]: data[key] ?? null, ...origin };
 }
 
 /** Returns an event's target, and its previous target if it moved. Unreadable data has no target. */
-function getEventTargets(kind: string, data: ValueObject): { now?: ScopeTarget; before?: ScopeTarget } {
-  if (kind === 'pillar') return { now: parsePillarTarget(data), before: parsePillarTarget(data.from) };
+function getEventTargets(kind: string, data: ValueObject): { current?: ScopeTarget; previous?: ScopeTarget } {
+  if (kind === 'pillar') return { current: parsePillarTarget(data), previous: parsePillarTarget(data.from) };
   const tgtType = TARGET_TYPES[kind];
   const parsed = zId.safeParse(data).data;
   if (tgtType === undefined || parsed === undefined) return {};
   const current = { tgtType, tgtId: parsed.id ?? '' };
-  return { now: current, before: data.from === undefined ? undefined : current };
+  return { current, previous: data.from === undefined ? undefined : current };
 }
 
 function parsePillarTarget(data: Value | undefined): ScopeTarget | undefined {

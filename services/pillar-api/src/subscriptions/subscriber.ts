@@ -25,13 +25,13 @@ export function toSubscriber({
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function serializeSubscription(
-  bus: Pick<Bus, 'readStreamEnds'>,
+  bus: Pick<Bus, 'readStreamBounds'>,
   wants: Subscription,
   previous?: Subscriber,
 ): Promise<string> {
   if (previous !== undefined) return JSON.stringify({ id: previous.id, wants, start: previous.start });
   const startEntries = SOURCE_STREAMS.map(async (source) => {
-    const { lastSeq: seq, createdMs: atMs } = await bus.readStreamEnds(source);
+    const { lastSeq: seq, createdMs: atMs } = await bus.readStreamBounds(source);
     return [source, { seq, atMs }];
   });
   return JSON.stringify({

@@ -10,13 +10,13 @@ import { isPaused, readWebhookState, type WebhookState } from './webhook-state.t
  * @throws any error from the exchange
  */
 export async function buildSubscriptionView(
-  bus: Pick<Bus, 'readStreamEnds'>,
+  bus: Pick<Bus, 'readStreamBounds'>,
   subscriber: Subscriber,
   inbox: Inbox,
   inboxEvents: number,
 ) {
   const { wants } = subscriber;
-  const [usage, unacknowledged] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]);
+  const [usage, unacknowledged] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]);
   return {
     ...wants,
     waiting: Math.max(0, usage.events - unacknowledged),
@@ -28,14 +28,14 @@ export async function buildSubscriptionView(
   };
 }
 
-async function buildBacklogView(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: InboxProgress) {
+async function buildBacklogView(bus: Pick<Bus, 'readStreamBounds'>, { backlog }: InboxProgress) {
   let waiting = 0;
   const expiriesMs: number[] = [];
   for (const source of SOURCE_STREAMS) {
     const ranges = (backlog[source] ?? []).filter(({ owed }) => owed > 0);
     if (ranges[0] === undefined) continue;
     for (const { owed } of ranges) waiting += owed;
-    const { maxAgeMs } = await bus.readStreamEnds(source);
+    const { maxAgeMs } = await bus.readStreamBounds(source);
     if (maxAgeMs > 0) expiriesMs.push(ranges[0].sinceMs + maxAgeMs);
   }
   return {

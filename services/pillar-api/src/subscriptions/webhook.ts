@@ -36,7 +36,7 @@ export function deriveWebhookSecret(exchangeKey: string, { id, wants }: Subscrib
 }
 
 /** The reason a receiver rejected an event, and how long it wants requests to pause. */
-export type WebhookFailure = { why: string; pauseMs: number };
+export type WebhookFailure = { reason: string; pauseMs: number };
 
 /** Returns the pause that a response asks for: `Retry-After` in seconds or as a date, or the maximum for a 410. */
 export function getRequestedPauseMs(status: number, retryAfter: string | null, nowMs: number): number {
@@ -81,12 +81,12 @@ export async function postEvent(
     });
     await response.body?.cancel();
     const pauseMs = getRequestedPauseMs(response.status, response.headers.get('retry-after'), Date.now());
-    return response.ok ? undefined : { why: `HTTP ${response.status}`, pauseMs };
+    return response.ok ? undefined : { reason: `HTTP ${response.status}`, pauseMs };
   } catch (error) {
     annotateSpan(timeoutSignal.aborted ? 'timeout' : 'unavailable');
     const reason = timeoutSignal.aborted
       ? `no answer within ${LIMITS.webhookAnswerMs} ms`
       : String((error as Error).cause ?? error);
-    return { why: clipText(reason, MAX_REASON_CHARS), pauseMs: 0 };
+    return { reason: clipText(reason, MAX_REASON_CHARS), pauseMs: 0 };
   }
 }

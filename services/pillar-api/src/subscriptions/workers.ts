@@ -8,10 +8,10 @@ type Worker = { group: number; subscription: string | undefined; job: RunningJob
 
 export type DeliveryWorkers = {
   /** Starts, restarts and stops jobs to match the subscriptions. An outdated job's signal is aborted at once. */
-  match(roster: ServiceRoster): void;
+  reconcile(roster: ServiceRoster): void;
   /** Serves a group's subscribers until the result is disposed of. */
   serve(group: number, checkLease: CheckLease): AsyncDisposable;
-  serves(group: number): boolean;
+  isServing(group: number): boolean;
 };
 
 /** Keeps one job for each subscriber in this process's groups, so that none waits for another. */
@@ -38,7 +38,7 @@ export function createDeliveryWorkers(
     return worker.stopping;
   };
   return {
-    match(latestRoster) {
+    reconcile(latestRoster) {
       if (latestRoster === roster) return;
       roster = latestRoster;
       // A slow stop must not delay the other subscribers.
@@ -57,6 +57,6 @@ export function createDeliveryWorkers(
         },
       };
     },
-    serves: (group) => groups.has(group),
+    isServing: (group) => groups.has(group),
   };
 }

@@ -157,7 +157,7 @@ async function checkValues(
     checkPlainValue(value);
     instance[name] = value;
   }
-  const violations = await deps.schemas.faultsOf(principal.rateKey, template.schema, instance);
+  const violations = await deps.schemas.findViolations(principal.rateKey, template.schema, instance);
   if (violations.length === 0) return;
   const secrets = new Set(
     values.filter((namedValue) => namedValue.is_secret === true).map(({ name }) => name),

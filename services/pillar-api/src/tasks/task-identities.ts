@@ -30,9 +30,9 @@ export function createTaskIdentities(deps: {
   store: Pick<EstateStore, 'getTask'>;
   kms: Pick<Kms, 'issueTask'>;
   taskStates: Pick<TaskStates, 'announce'>;
-  events: Pick<Telemetry, 'taskWithoutIdentity'>;
+  telemetry: Pick<Telemetry, 'taskWithoutIdentity'>;
 }): TaskIdentities {
-  const { store, kms, taskStates, events } = deps;
+  const { store, kms, taskStates, telemetry } = deps;
   return {
     async issue(principal, id, call) {
       const task = await store.getTask(id);
@@ -43,7 +43,7 @@ export function createTaskIdentities(deps: {
         taskStates.announce(task),
       ]);
       if (!(result instanceof ColonnadeError)) return { identity: result, identity_refused: null };
-      events.taskWithoutIdentity({ task: id, code: result.code });
+      telemetry.taskWithoutIdentity({ task: id, code: result.code });
       return toRefusedResult(result);
     },
   };
@@ -78,7 +78,7 @@ type IdentityToken = z.output<typeof zIdentityToken>;
 /** Asks crypto-kms to issue a task's identity, using the caller's grant. The caller becomes its owner. */
 export async function issueTaskToken(
   kms: Pick<Kms, 'issueTask'>,
-  principal: Pick<Principal, 'granted'>,
+  principal: Pick<Principal, 'withGrant'>,
   task: { id: string; templateId: string },
   call: CallContext,
 ): Promise<IdentityToken> {

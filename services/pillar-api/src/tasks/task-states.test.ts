@@ -21,7 +21,7 @@ test('an entry that fails is written in the next round, and the others are not w
   } as unknown as TaskStatesOptions['store'];
   const states = createTaskStates({
     store,
-    onFault: () => assert.fail(),
+    onError: () => assert.fail(),
     bus: {
       readEntries: async () => [],
       async putEntry(subject) {

@@ -19,7 +19,7 @@ export type TaskStatesOptions = {
   bus: Pick<Bus, 'readEntries' | 'putEntry'>;
   nowMs?: () => number;
   /** Called when `announce` fails. */
-  onFault: (error: unknown) => void;
+  onError: (error: unknown) => void;
 };
 
 /** Publishes which tasks are active, for services that do not read the estate. */
@@ -50,7 +50,7 @@ export function createTaskStates(options: TaskStatesOptions): TaskStates {
   const state: PublishState = { since: undefined, unwritten: [] };
   return {
     publish: () => publishChanges(options, state),
-    announce: (task) => putLive(options, task).catch(options.onFault),
+    announce: (task) => putLive(options, task).catch(options.onError),
   };
 }
 

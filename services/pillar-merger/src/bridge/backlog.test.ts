@@ -6,11 +6,11 @@ test('the backlog reports the longest wait of the last few seconds, then forgets
   let nowMs = 0;
   const backlog = createBacklogTracker(() => nowMs);
   assert.equal(backlog.oldestMs(), 0);
-  backlog.noteAge(1500);
-  backlog.noteAge(20);
+  backlog.recordAge(1500);
+  backlog.recordAge(20);
   assert.equal(backlog.oldestMs(), 1500);
   nowMs = 5100;
-  backlog.noteAge(10);
+  backlog.recordAge(10);
   assert.equal(backlog.oldestMs(), 1500);
   nowMs = 10_300;
   assert.equal(backlog.oldestMs(), 10);

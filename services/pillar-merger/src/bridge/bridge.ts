@@ -28,19 +28,19 @@ type BridgeOptions = MergeHandler & {
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
   /** While this is true, the bridge finishes its requests but takes no new ones. */
-  standsDown(): boolean;
-  events: SessionTelemetry & {
+  isStandingDown(): boolean;
+  telemetry: SessionTelemetry & {
     outcome(outcome: EntryOutcome): void;
     statusFailed: HandleEntryDeps['onStatusFailed'];
     claimed(entry: BridgeEntry): void;
-    redisFault(error: Error): void;
-    streamFault(violation: StreamViolation): void;
+    redisFailed(error: Error): void;
+    streamRepaired(violation: StreamViolation): void;
     recordFailed(error: unknown): void;
   };
 };
 
 export type Bridge = AsyncDisposable & {
-  session: Pick<BridgeSession, 'beat' | 'fault' | 'lastingFault'>;
+  session: Pick<BridgeSession, 'heartbeat' | 'failure' | 'getLastingFailure'>;
   /** The options for the jobs that recover requests and repair streams. */
   recovery: RecoveryOptions;
   /** The longest recent wait in Redis plus the longest recent wait for memory, in milliseconds. */
@@ -52,7 +52,7 @@ export type Bridge = AsyncDisposable & {
   check(): Promise<void>;
   /** Throws if Redis cannot be used. */
   ping(): Promise<void>;
-  witness: FitnessRegistry;
+  fallbackRegistry: FitnessRegistry;
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.
@@ -63,12 +63,12 @@ export type Bridge = AsyncDisposable & {
 
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
 export function createBridge(options: BridgeOptions): Bridge {
-  const { budget, events, listMasters, standsDown } = options;
+  const { budget, telemetry, listMasters, isStandingDown } = options;
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
-  const recordStreamViolation = createStreamViolationRecorder(options.recordRefusal, events.recordFailed);
+  const recordStreamViolation = createStreamViolationRecorder(options.recordRefusal, telemetry.recordFailed);
   const streams = createRequestStreams((violation) => {
-    events.streamFault(violation);
+    telemetry.streamRepaired(violation);
     recordStreamViolation(violation);
   });
   const session = createBridgeSession({
@@ -76,7 +76,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     streams,
     consumer,
     listMasters,
-    events,
+    telemetry,
     requireSealed: options.requireSealed,
     wake: options.wakeSession,
   });
@@ -87,21 +87,21 @@ export function createBridge(options: BridgeOptions): Bridge {
   let draining = false;
 
   const shared = { consumer, session, streams, inFlight };
-  const onEntry = (entry: BridgeEntry) => backlog.noteAge(session.nowMs() - getEntryTimeMs(entry.id));
+  const onEntry = (entry: BridgeEntry) => backlog.recordAge(session.nowMs() - getEntryTimeMs(entry.id));
   const readLoop = startReadLoop({
     ...shared,
     reader,
     budget,
-    standsDown,
+    isStandingDown,
     onEntry,
-    onFault: events.redisFault,
+    onError: telemetry.redisFailed,
   });
   const recovery = {
     ...shared,
     commands,
     claimIdleMs: options.claimIdleMs,
-    isDraining: () => draining || standsDown(),
-    onClaimed: events.claimed,
+    isDraining: () => draining || isStandingDown(),
+    onClaimed: telemetry.claimed,
   };
 
   return {
@@ -110,7 +110,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     longestWaitMs,
     reservedBytes: budget.reservedBytes,
     async check() {
-      if (session.fault !== undefined) throw new Error(session.fault);
+      if (session.failure !== undefined) throw new Error(session.failure);
       const waitedMs = longestWaitMs();
       if (waitedMs > options.backlogMs) throw new Error(`requests waited up to ${Math.round(waitedMs)} ms`);
       const fullMs = inFlight.fullMs();
@@ -119,17 +119,17 @@ export function createBridge(options: BridgeOptions): Bridge {
       await commands.ping();
     },
     async ping() {
-      if (session.fault !== undefined) throw new Error(session.fault);
+      if (session.failure !== undefined) throw new Error(session.failure);
       await commands.ping();
     },
-    witness: createFitnessRegistry(commands, consumer),
+    fallbackRegistry: createFitnessRegistry(commands, consumer),
     refreshMasters: () => session.refreshMasters(),
     addRefresh: (refresh) => addRefresh(commands, refresh),
     async drain() {
       draining = true;
       session[Symbol.dispose]();
       await readLoop[Symbol.asyncDispose]();
-      await inFlight.whenIdle();
+      await inFlight.waitUntilIdle();
     },
     async [Symbol.asyncDispose]() {
       const removals = streams.masters.map((master) => removeIdleConsumer(commands, master, consumer, 0));
@@ -140,10 +140,13 @@ export function createBridge(options: BridgeOptions): Bridge {
 }
 
 /** Doesn't wait for the connections, because Redis may start later than the merger. */
-function connect({ redis, events }: BridgeOptions, name: string): readonly [commands: Redis, reader: Redis] {
+function connect(
+  { redis, telemetry }: BridgeOptions,
+  name: string,
+): readonly [commands: Redis, reader: Redis] {
   const connections = [createRedis(redis, 'commands', name), createRedis(redis, 'reader', name)] as const;
   for (const connection of connections) {
-    connection.on('error', (error: Error) => events.redisFault(fromRedisError(error)));
+    connection.on('error', (error: Error) => telemetry.redisFailed(fromRedisError(error)));
     connection.connect().catch(() => {});
   }
   return connections;
@@ -153,13 +156,13 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Brid
   const storeReply = createReplyStore(commands);
   return {
     budget: options.budget,
-    answer: options.answer,
+    merge: options.merge,
     recordRefusal: options.recordRefusal,
     openSeal: options.openSeal,
     forwardStatus: options.forwardStatus,
-    onStatusFailed: options.events.statusFailed,
+    onStatusFailed: options.telemetry.statusFailed,
     nowMs: session.nowMs,
-    onOutcome: options.events.outcome,
+    onOutcome: options.telemetry.outcome,
     async storeReply(reply) {
       try {
         return await storeReply(reply);

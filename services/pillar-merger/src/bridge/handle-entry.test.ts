@@ -38,7 +38,7 @@ async function handle(
     {
       budget: createByteBudget(1),
       // Simulates a service that never responds.
-      answer: () => new Promise(() => {}),
+      merge: () => new Promise(() => {}),
       forwardStatus: async () => ({}),
       onStatusFailed() {},
       recordRefusal: async () => {},
@@ -77,7 +77,7 @@ test('an expired entry gets an error immediately', async () => {
 test('a request that was taken over is no failure of the minion if its first merger answered in time', async () => {
   const collectCodes = async (startMs: number, deliveries: number) => {
     const codes: string[] = [];
-    const outcomes: Partial<OutcomeReporter> = { note: ({ code }) => void codes.push(code) };
+    const outcomes: Partial<OutcomeReporter> = { record: ({ code }) => void codes.push(code) };
     const telemetry = withBridgeOutcomes({ outcome(_: EntryOutcome) {} }, outcomes as OutcomeReporter);
     for (const outcome of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
       telemetry.outcome(outcome);

@@ -82,7 +82,7 @@ export async function handleEntry(entry: BridgeEntry, deps: HandleEntryDeps): Pr
 }
 
 /** An entry's request if it is readable, and any reason to refuse it. `seal` encrypts a sealed request's reply. */
-type ParsedEntry = { request?: BridgeRequest; fault?: unknown; seal: OpenedRequest['seal'] };
+type ParsedEntry = { request?: BridgeRequest; failure?: unknown; seal: OpenedRequest['seal'] };
 
 async function readEntry(
   entry: BridgeEntry,
@@ -96,25 +96,25 @@ async function readEntry(
       throw new ColonnadeError('internal', 'the request was abandoned after two deliveries');
     const [request, { seal }] = [parseRequest(entry, opened.json), opened];
     if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
-    return { request, seal, fault: seal && findClockError(request) };
+    return { request, seal, failure: seal && findClockError(request) };
   } catch (error) {
-    return { fault: error, seal: opened?.seal };
+    return { failure: error, seal: opened?.seal };
   }
 }
 
 async function sendReply(
   entry: BridgeEntry,
-  { request, fault, seal }: ParsedEntry,
+  { request, failure, seal }: ParsedEntry,
   receivedAtMs: number,
   deps: HandleEntryDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer' | 'wasAnswered'>> {
   using reservation = deps.budget.open();
   let answer: MergeResult | undefined;
   const attempt = async (): Promise<string> => {
-    if (request === undefined || fault !== undefined) throw fault;
+    if (request === undefined || failure !== undefined) throw failure;
     answer = await mergeBeforeDeadline(entry, request, receivedAtMs, reservation, deps);
     const text = serializeSuccessReply(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
-    reservation.correct(text.length);
+    reservation.adjust(text.length);
     return text;
   };
   let error: ColonnadeError | undefined;
@@ -151,7 +151,7 @@ async function mergeBeforeDeadline(
   const { token, master, minion_id: minionId, pillarenv, register, inventory } = request;
   const call = startCall(budgetMs);
   return await withTimeout(
-    deps.answer({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
+    deps.merge({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
     budgetMs + TIMEOUT_MARGIN_MS,
     mergeTimeoutError,
   );

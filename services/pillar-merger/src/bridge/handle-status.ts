@@ -42,7 +42,7 @@ async function forward({ id }: BridgeEntry, status: BridgeStatus, isSealed: bool
   // A report that waited through an outage is out of date, and would pass for a wrong clock.
   if (waitedMs > TTL_MS) throw new ColonnadeError('expired', "the report's deadline has passed");
   const clockError = isSealed ? findClockError(status) : undefined;
-  const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockFault: clockError };
+  const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockError };
   return JSON.stringify({
     ...(await deps.forwardStatus(received, startCall(BUDGET_MS))),
     id,

@@ -28,19 +28,19 @@ test('handles at most the limit at once, starts redelivered entries first, and h
   const inFlight = createInFlightEntries(2, handle);
   for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
   inFlight.add(buildEntry('1'));
-  assert.deepEqual([started, inFlight.free(), inFlight.roomForClaims()], [['1', '2'], 0, 1]);
+  assert.deepEqual([started, inFlight.countFreeSlots(), inFlight.countClaimSlots()], [['1', '2'], 0, 1]);
   inFlight.add(buildEntry('0', 2));
-  assert.equal(inFlight.roomForClaims(), 0);
+  assert.equal(inFlight.countClaimSlots(), 0);
   end('1');
   while (started.length < 3) await new Promise(setImmediate);
   assert.deepEqual(started, ['1', '2', '0']);
-  assert.deepEqual(inFlight.byMaster(), new Map([['m1', ['2', '3', '0']]]));
-  const free = inFlight.whenFree();
+  assert.deepEqual(inFlight.groupIdsByMaster(), new Map([['m1', ['2', '3', '0']]]));
+  const free = inFlight.waitForFreeSlot();
   for (const id of ['2', '0']) end(id);
   await free;
   while (started.length < 4) await new Promise(setImmediate);
   end('3');
-  await inFlight.whenIdle();
+  await inFlight.waitUntilIdle();
   assert.equal(inFlight.size, 0);
 });
 
@@ -49,16 +49,16 @@ test('each of several masters is limited to its share, but a lone master can use
   const inFlight = createInFlightEntries(4, handle);
   for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
   assert.deepEqual(
-    [inFlight.hasRoom('m1', 2), inFlight.hasRoom('m1', 1), inFlight.hasRoom('m2', 2)],
+    [inFlight.hasCapacity('m1', 2), inFlight.hasCapacity('m1', 1), inFlight.hasCapacity('m2', 2)],
     [false, true, true],
   );
   assert.equal(inFlight.fullMs(), 0);
   inFlight.add({ ...buildEntry('4'), master: 'm2' });
-  assert.equal(inFlight.hasRoom('m2', 2), false);
+  assert.equal(inFlight.hasCapacity('m2', 2), false);
   await new Promise((resolve) => setTimeout(resolve, 5));
   assert.ok(inFlight.fullMs() > 0);
-  const freed = inFlight.whenFreed();
+  const freed = inFlight.waitForNextFinish();
   end('1');
   await freed;
-  assert.deepEqual([inFlight.fullMs(), inFlight.hasRoom('m1', 2)], [0, true]);
+  assert.deepEqual([inFlight.fullMs(), inFlight.hasCapacity('m1', 2)], [0, true]);
 });

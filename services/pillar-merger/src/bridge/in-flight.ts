@@ -6,26 +6,26 @@ export type InFlightEntries = {
   /** Adds an entry, ignoring duplicates. A redelivered entry goes to the front of the queue. */
   add(entry: BridgeEntry): void;
   has(master: string, entryId: string): boolean;
-  free(): number;
+  countFreeSlots(): number;
   /** Whether a slot is free and the master is below its share, which leaves room for other masters. */
-  hasRoom(master: string, masterCount: number): boolean;
+  hasCapacity(master: string, masterCount: number): boolean;
   /** How long all slots have been occupied, in milliseconds. */
   fullMs(): number;
   /**
    * How many entries may be claimed from other mergers. Up to `limit` are allowed even when all slots are taken,
    * because those entries have waited longest.
    */
-  roomForClaims(): number;
+  countClaimSlots(): number;
   /**
    * Resolves once a slot is free. After a wait, it delays one more turn of the event loop so that more slots can open
    * up.
    */
-  whenFree(): Promise<void>;
+  waitForFreeSlot(): Promise<void>;
   /** Resolves when the next entry finishes. */
-  whenFreed(): Promise<void>;
+  waitForNextFinish(): Promise<void>;
   /** The entry ids for each master, used to renew this merger's claims. */
-  byMaster(): ReadonlyMap<string, readonly string[]>;
-  whenIdle(): Promise<void>;
+  groupIdsByMaster(): ReadonlyMap<string, readonly string[]>;
+  waitUntilIdle(): Promise<void>;
   readonly size: number;
 };
 
@@ -78,14 +78,14 @@ export function createInFlightEntries(
       else waiting.push(entry);
     },
     has: (master, entryId) => entries.has(toEntryKey(master, entryId)),
-    free: countFreeSlots,
-    hasRoom(master, masterCount) {
+    countFreeSlots,
+    hasCapacity(master, masterCount) {
       const share = masterCount > 1 ? Math.max(1, Math.floor(limit * MAX_MASTER_SHARE)) : limit;
       return countFreeSlots() > 0 && (counts.get(master) ?? 0) < share;
     },
     fullMs: () => (fullSinceMs === undefined ? 0 : performance.now() - fullSinceMs),
-    roomForClaims: () => Math.max(0, 2 * limit - entries.size),
-    async whenFree() {
+    countClaimSlots: () => Math.max(0, 2 * limit - entries.size),
+    async waitForFreeSlot() {
       while (countFreeSlots() === 0) {
         await freed.promise;
         // KMS responses arrive in groups, so wait one turn of the event loop and refill all the freed slots with a
@@ -93,12 +93,12 @@ export function createInFlightEntries(
         await nextTurn();
       }
     },
-    whenFreed: () => freed.promise,
-    byMaster: () => {
+    waitForNextFinish: () => freed.promise,
+    groupIdsByMaster: () => {
       const groups = Map.groupBy(entries.values(), ({ master }) => master);
       return new Map([...groups].map(([master, group]) => [master, group.map(({ id }) => id)]));
     },
-    async whenIdle() {
+    async waitUntilIdle() {
       while (entries.size > 0) await freed.promise;
     },
     get size() {
@@ -114,7 +114,7 @@ function toEntryKey(master: string, entryId: string): string {
 
 /** Tracks how long requests wait before a merger reads them. */
 export type BacklogTracker = {
-  noteAge(ageMs: number): void;
+  recordAge(ageMs: number): void;
   /** The highest age recorded in the last few seconds. */
   oldestMs(): number;
 };
@@ -132,7 +132,7 @@ export function createBacklogTracker(now: () => number = () => performance.now()
     window = { startMs: now(), oldestMs: 0 };
   };
   return {
-    noteAge(ageMs) {
+    recordAge(ageMs) {
       rollWindow();
       window.oldestMs = Math.max(window.oldestMs, ageMs);
     },

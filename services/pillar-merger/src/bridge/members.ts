@@ -10,12 +10,12 @@ type Server = Readonly<Record<string, string | undefined>>;
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
 type SentinelView = { primary: Server; replicas: Server[] | undefined };
 
-export type MemberWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): ClusterMember[] };
+export type MemberWatch = { refresh(round: { signal: AbortSignal }): Promise<void>; list(): ClusterMember[] };
 
 export function createMemberWatch(address: RedisAddress): MemberWatch {
   let members: ClusterMember[] = [];
   return {
-    async look({ signal }) {
+    async refresh({ signal }) {
       if (address.sentinels === undefined) return;
       members = (await unlessAborted(findMembers(address, address.sentinels), signal)) ?? members;
     },

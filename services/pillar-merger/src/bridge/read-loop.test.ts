@@ -30,22 +30,22 @@ test('with many masters, reads stay large, one master leaves room for the others
   await using _loop = startReadLoop({
     reader: { status: 'ready', callBuffer } as never,
     consumer: 'merger',
-    session: { fault: undefined } as never,
+    session: { failure: undefined } as never,
     streams: { masters: MASTERS } as never,
     inFlight,
-    budget: { whenNobodyWaits: async () => {} },
-    standsDown: () => false,
+    budget: { waitForEmptyQueue: async () => {} },
+    isStandingDown: () => false,
     onEntry() {},
-    onFault: assert.ifError,
+    onError: assert.ifError,
   });
   using _released = { [Symbol.dispose]: hanging.resolve };
 
-  await waitFor('the first master to use up its share', () => !inFlight.hasRoom('m0', MASTERS.length));
-  assert.ok(inFlight.free() > LIMIT / 5, `${inFlight.free()} slots are free`);
+  await waitFor('the first master to use up its share', () => !inFlight.hasCapacity('m0', MASTERS.length));
+  assert.ok(inFlight.countFreeSlots() > LIMIT / 5, `${inFlight.countFreeSlots()} slots are free`);
   for (const master of MASTERS) flooding.add(bridgeRequestKey(master));
-  await waitFor('every slot to be taken', () => inFlight.free() === 0);
+  await waitFor('every slot to be taken', () => inFlight.countFreeSlots() === 0);
   assert.deepEqual([...counts], [5]);
-  assert.equal(inFlight.byMaster().size, MASTERS.length);
+  assert.equal(inFlight.groupIdsByMaster().size, MASTERS.length);
   assert.equal(started, LIMIT);
   assert.ok(inFlight.size < 2 * LIMIT, `${inFlight.size} entries are held`);
 });

@@ -15,11 +15,11 @@ type ReadLoopOptions = {
   session: BridgeSession;
   streams: RequestStreams;
   inFlight: InFlightEntries;
-  budget: Pick<ByteBudget, 'whenNobodyWaits'>;
-  standsDown(): boolean;
+  budget: Pick<ByteBudget, 'waitForEmptyQueue'>;
+  isStandingDown(): boolean;
   /** Called for every entry before it is handled. */
   onEntry: (entry: BridgeEntry) => void;
-  onFault: (error: Error) => void;
+  onError: (error: Error) => void;
 };
 
 /** The timeout of a blocking read. It is also the longest that a new master's stream waits to be included. */
@@ -47,8 +47,8 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
   const loop = async (): Promise<void> => {
     while (!stopping) {
       // Requests that stay in Redis take no memory here, and another merger may have room for them.
-      await budget.whenNobodyWaits();
-      await inFlight.whenFree();
+      await budget.waitForEmptyQueue();
+      await inFlight.waitForFreeSlot();
       if (stopping) return;
       const entries = await readSafely(options);
       for (const entry of entries) {
@@ -75,12 +75,12 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
 async function readSafely(options: ReadLoopOptions): Promise<readonly BridgeEntry[]> {
   const { reader, session, streams } = options;
   try {
-    const canRead = session.fault === undefined && reader.status === 'ready' && streams.masters.length > 0;
-    if (canRead && !options.standsDown()) return await readFair(options);
+    const canRead = session.failure === undefined && reader.status === 'ready' && streams.masters.length > 0;
+    if (canRead && !options.isStandingDown()) return await readFair(options);
     await delay(PAUSE_MS);
   } catch (error) {
     if (isNoGroupError(error)) session.invalidate();
-    else options.onFault(fromRedisError(error));
+    else options.onError(fromRedisError(error));
     await delay(PAUSE_MS);
   }
   return [];
@@ -93,11 +93,11 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly BridgeEntr
 async function readFair(options: ReadLoopOptions): Promise<readonly BridgeEntry[]> {
   const { streams, inFlight } = options;
   const eligibleMasters = streams.masters.filter((master) =>
-    inFlight.hasRoom(master, streams.masters.length),
+    inFlight.hasCapacity(master, streams.masters.length),
   );
   if (eligibleMasters.length === streams.masters.length) return readOnce(options, eligibleMasters, true);
   const entries = eligibleMasters.length === 0 ? [] : await readOnce(options, eligibleMasters, false);
-  if (entries.length === 0) await Promise.race([inFlight.whenFreed(), delay(SATURATED_POLL_MS)]);
+  if (entries.length === 0) await Promise.race([inFlight.waitForNextFinish(), delay(SATURATED_POLL_MS)]);
   return entries;
 }
 
@@ -109,8 +109,8 @@ async function readOnce(
   // COUNT applies to each stream, so every master gets an equal share of at least one entry. The share is small enough
   // that huge entries, written without the bridge's function, cannot exhaust memory. With many streams, most are empty
   // at any moment, so the share is based on all slots rather than the free ones. Any surplus waits in `inFlight`.
-  const slots = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
-  const share = Math.min(Math.floor(slots / masters.length), inFlight.free());
+  const slots = inFlight.countFreeSlots() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
+  const share = Math.min(Math.floor(slots / masters.length), inFlight.countFreeSlots());
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
   const reply = await withTimeout(
     reader.callBuffer(

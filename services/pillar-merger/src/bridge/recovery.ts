@@ -36,7 +36,7 @@ const REMOVE_AFTER_MS = 10 * 60_000;
 /** Repairs broken streams, because a single one makes the read of all streams fail. */
 export async function repairStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
   try {
-    await streams.guard(commands);
+    await streams.repair(commands);
   } catch (error) {
     if (isUnknownFunctionError(error)) session.invalidate();
     else throw fromRedisError(error);
@@ -68,7 +68,7 @@ export async function claimAbandoned(options: RecoveryOptions): Promise<NextRoun
  */
 export async function renewClaims({ commands, consumer, session, inFlight }: RecoveryOptions): Promise<void> {
   await Promise.all(
-    [...inFlight.byMaster()].map(([master, ids]) =>
+    [...inFlight.groupIdsByMaster()].map(([master, ids]) =>
       commands.call('XCLAIM', bridgeRequestKey(master), BRIDGE_GROUP, consumer, '0', ...ids, 'JUSTID'),
     ),
   ).catch(createLostGroupHandler(session));
@@ -83,7 +83,7 @@ function createLostGroupHandler(session: BridgeSession): (error: unknown) => und
 
 async function claimIdleEntries(master: string, options: RecoveryOptions): Promise<void> {
   const { commands, consumer, inFlight, claimIdleMs } = options;
-  const capacity = inFlight.roomForClaims();
+  const capacity = inFlight.countClaimSlots();
   if (capacity === 0) return;
   const key = bridgeRequestKey(master);
   const reply = await commands.call('XPENDING', key, BRIDGE_GROUP, 'IDLE', claimIdleMs, '-', '+', capacity);

@@ -5,7 +5,7 @@ import { createRedis, type RedisAddress } from './redis.ts';
 import { unlessAborted, withConnection } from './short-connection.ts';
 
 export type RedisRefusalWatch = {
-  look(round: { signal: AbortSignal }): Promise<void>;
+  poll(round: { signal: AbortSignal }): Promise<void>;
   list(): RedisRefusal[];
 };
 
@@ -30,7 +30,7 @@ export function createRedisRefusalWatch(
 ): RedisRefusalWatch {
   let refusals: RedisRefusal[] = [];
   return {
-    async look({ signal }) {
+    async poll({ signal }) {
       const pendingRead = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
         readRefusals(redis, listMasters()),
       );

@@ -36,7 +36,7 @@ test('a fault counts as lasting only after 15 seconds without a success, whateve
   const status = createConnectionStatus(() => {});
   const advanceBy = (ms: number) => {
     nowMs += ms;
-    return status.lastingFault();
+    return status.getLastingFailure();
   };
   assert.equal(advanceBy(14_000), undefined);
   status.succeed();

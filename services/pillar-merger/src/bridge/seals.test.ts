@@ -53,7 +53,7 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
     await handleEntry(
       { master, id: '1000-0', data, deliveries },
       {
-        answer: async () => ({ clock: 1, pillar: { value } }),
+        merge: async () => ({ clock: 1, pillar: { value } }),
         budget: createByteBudget(1),
         forwardStatus: async () => ({}),
         onStatusFailed() {},
@@ -73,16 +73,16 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
   };
   const sendSealed = (sender: SenderSeal, overrides?: object) =>
     ask(sealRequest(sender, buildRequestJson(overrides)), { sender });
-  return { ask, askWith: sendSealed, plainOf: plainMasters, keyStates, sizes };
+  return { ask, askWith: sendSealed, plainMasters, keyStates, sizes };
 }
 
 test('a merger replies in the form of the request, accepts each of its keys, and counts plain requests', async () => {
-  const { ask, askWith, plainOf } = createMerger();
+  const { ask, askWith, plainMasters } = createMerger();
   assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(await askWith(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
   assert.equal(await askWith(await setUpSender(createPair().publicKey, 'm1')), 'plain bad_request');
   assert.equal(await ask(Buffer.from(buildRequestJson({ sent_at_ms: undefined }))), 'plain ok');
-  assert.deepEqual(plainOf, ['m1']);
+  assert.deepEqual(plainMasters, ['m1']);
 });
 
 test('a merger notes every use of an old or unknown key, but the current key only once per sender', async () => {
@@ -96,10 +96,10 @@ test('a merger notes every use of an old or unknown key, but the current key onl
 });
 
 test('where sealing is required, a plain request is refused and still counted', async () => {
-  const { ask, askWith, plainOf } = createMerger({ requireSealed: true });
+  const { ask, askWith, plainMasters } = createMerger({ requireSealed: true });
   assert.equal(await ask(Buffer.from(buildRequestJson())), 'plain forbidden');
   assert.equal(await askWith(seal), 'sealed ok');
-  assert.deepEqual(plainOf, ['m1']);
+  assert.deepEqual(plainMasters, ['m1']);
 });
 
 test("a request cannot be decrypted on another master's stream, even after its keys are cached", async () => {

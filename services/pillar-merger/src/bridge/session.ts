@@ -13,11 +13,11 @@ export type BridgeSession = Disposable & {
    * Prepares the connection if necessary, and signals that a merger is alive. Never rejects, but sets `fault` on
    * failure.
    */
-  beat(): Promise<void>;
+  heartbeat(): Promise<void>;
   /** The reason why Redis cannot be used, if any. */
-  readonly fault: string | undefined;
+  readonly failure: string | undefined;
   /** Returns `fault` once it has lasted too long to be a startup or a failover. */
-  lastingFault(): string | undefined;
+  getLastingFailure(): string | undefined;
   /** Makes the session prepare Redis again, for when Redis has lost the functions or consumer groups. */
   invalidate(): void;
   /** Reads the list of masters again. @throws ColonnadeError `redis_unavailable` */
@@ -42,8 +42,8 @@ type SessionOptions = {
   consumer: string;
   requireSealed: boolean;
   listMasters: () => Promise<readonly string[]>;
-  events: SessionTelemetry;
-  /** Wakes the job that calls `beat`. */
+  telemetry: SessionTelemetry;
+  /** Wakes the job that calls `heartbeat`. */
   wake(): void;
 };
 
@@ -65,10 +65,10 @@ const ON_REPLICA_REASON =
  * signals that a merger is alive, and keeps checking a misconfigured Redis.
  */
 export function createBridgeSession(options: SessionOptions): BridgeSession {
-  const { commands, events, wake, requireSealed } = options;
+  const { commands, telemetry, wake, requireSealed } = options;
   const loggedWarnings = new Set<string>();
   let isLeavingReplica = false;
-  const status = createConnectionStatus(events.prepared);
+  const status = createConnectionStatus(telemetry.prepared);
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let clock = { redisMs: Date.now(), atMs: performance.now() };
 
@@ -79,11 +79,11 @@ export function createBridgeSession(options: SessionOptions): BridgeSession {
   const relist = () =>
     withTimeout(options.listMasters(), RELIST_TIMEOUT_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
-    const probesCommands = status.fault() !== undefined;
+    const probesCommands = status.getFailure() !== undefined;
     const { faults, warnings } = await checkRedis(commands, { requireSealed, probesCommands });
     for (const warning of new Set(warnings).difference(loggedWarnings)) {
       loggedWarnings.add(warning);
-      events.warned(warning);
+      telemetry.warned(warning);
     }
     if (faults.length > 0)
       throw new ColonnadeError('misconfigured', `this Redis cannot be used: ${faults.join('; ')}`);
@@ -100,12 +100,12 @@ export function createBridgeSession(options: SessionOptions): BridgeSession {
     } catch (error) {
       fail(
         isLeavingReplica || isReplicaError(error) ? ON_REPLICA_REASON : fromRedisError(error).message,
-        events.refused,
+        telemetry.refused,
       );
     }
   };
   const onClose = () => {
-    fail(isLeavingReplica ? ON_REPLICA_REASON : 'not connected', events.lost);
+    fail(isLeavingReplica ? ON_REPLICA_REASON : 'not connected', telemetry.lost);
     isLeavingReplica = false;
   };
   commands.on(ON_REPLICA_EVENT, () => {
@@ -115,13 +115,13 @@ export function createBridgeSession(options: SessionOptions): BridgeSession {
   commands.on('close', onClose);
 
   return {
-    beat: heartbeat,
-    get fault() {
-      return status.fault();
+    heartbeat,
+    get failure() {
+      return status.getFailure();
     },
-    lastingFault: status.lastingFault,
+    getLastingFailure: status.getLastingFailure,
     invalidate() {
-      fail("Redis lost the bridge's functions or consumer groups", events.lost);
+      fail("Redis lost the bridge's functions or consumer groups", telemetry.lost);
       wake();
     },
     refreshMasters: () => updateStreams(options).catch((error) => Promise.reject(fromRedisError(error))),

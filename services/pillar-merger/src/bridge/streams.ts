@@ -13,7 +13,7 @@ export type RequestStreams = {
    */
   update(redis: Redis, masters: readonly string[] | undefined): Promise<void>;
   /** Creates missing streams and groups, and repairs damaged ones. */
-  guard(redis: Redis): Promise<void>;
+  repair(redis: Redis): Promise<void>;
 };
 
 /** A deleted master's stream is still read for at least this long, and after that until it is empty. */
@@ -76,7 +76,7 @@ export function createRequestStreams(
       }
       await repair(redis);
     },
-    guard: repair,
+    repair,
   };
 }
 

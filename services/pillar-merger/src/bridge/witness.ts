@@ -13,7 +13,7 @@ export function createFitnessRegistry(commands: Redis, consumer: string): Fitnes
   const waitForReply = (command: Promise<string | null>) =>
     withTimeout(command, REPLY_TIMEOUT_MS, () => new Error('Redis is slow')).catch(() => null);
   return {
-    vouch: async () =>
+    reportFit: async () =>
       void (await waitForReply(commands.set(BRIDGE_HEALTHY_KEY, consumer, 'PX', FITNESS_TTL_MS))),
     hasFitSibling: async () =>
       ((await waitForReply(commands.get(BRIDGE_HEALTHY_KEY))) ?? consumer) !== consumer,

@@ -16,7 +16,7 @@ export type BundleCache = {
    * @throws ColonnadeError from crypto-kms or the bus
    */
   get(group: SecretGroup, requester: SecretRequester, call: CallContext): Promise<readonly Bundle[]>;
-  forget(group: SecretGroup): void;
+  evict(group: SecretGroup): void;
 };
 
 type RequestBundle = (
@@ -28,17 +28,17 @@ type RequestBundle = (
 const ENTRY_OVERHEAD_BYTES = 1024;
 
 /** Stored records are immutable, so the same object always has the same ciphertext. */
-const recordIdentities = new WeakMap<PillarRecord, { serial: number; place: string }>();
+const recordIdentities = new WeakMap<PillarRecord, { serial: number; groupKey: string }>();
 let lastSerial = 0;
 
-function getRecordIdentity(record: PillarRecord): { serial: number; place: string } {
+function getRecordIdentity(record: PillarRecord): { serial: number; groupKey: string } {
   let identity = recordIdentities.get(record);
   if (identity === undefined) {
     const { context, enc } = toKmsItem(record);
     const kid = (enc as { $enc: { kid?: unknown } | null }).$enc?.kid;
     identity = {
       serial: ++lastSerial,
-      place: `${context.tgt_type}\n${context.tgt_id}\n${context.pillarenv}\n${kid}`,
+      groupKey: `${context.tgt_type}\n${context.tgt_id}\n${context.pillarenv}\n${kid}`,
     };
     recordIdentities.set(record, identity);
   }
@@ -47,7 +47,7 @@ function getRecordIdentity(record: PillarRecord): { serial: number; place: strin
 
 /** Groups a merge's secrets into parts. Minions that get the same secrets from a scope share a part. */
 export function groupSecrets(secrets: readonly PillarRecord[]): SecretGroup[] {
-  const recordsByGroup = Map.groupBy(secrets, (record) => getRecordIdentity(record).place);
+  const recordsByGroup = Map.groupBy(secrets, (record) => getRecordIdentity(record).groupKey);
   return Array.from(recordsByGroup.values(), (records) => ({
     name: records.map((record) => getRecordIdentity(record).serial).join(),
     records,
@@ -88,6 +88,6 @@ export function createBundleCache(requestBundle: RequestBundle, maxBytes: number
       pendingBundles.catch(() => cache.delete(group.name));
       return pendingBundles;
     },
-    forget: ({ name }) => void cache.delete(name),
+    evict: ({ name }) => void cache.delete(name),
   };
 }

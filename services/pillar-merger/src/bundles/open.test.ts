@@ -17,12 +17,12 @@ const secret = {
 function setUp() {
   const kms = {
     key: randomBytes(32),
-    asked: [] as string[],
+    requests: [] as string[],
     before: async (): Promise<unknown> => undefined,
   };
   const request = async (endpoint: unknown, { merges }: z.output<typeof kmsRelease.request>) => {
     if (endpoint === kmsBundle) {
-      kms.asked.push('bundle');
+      kms.requests.push('bundle');
       const nonce = randomBytes(12);
       const cipher = createCipheriv('aes-256-gcm', kms.key, nonce);
       return {
@@ -34,7 +34,7 @@ function setUp() {
         ]).toString('base64'),
       };
     }
-    kms.asked.push(`release ${merges.length}`);
+    kms.requests.push(`release ${merges.length}`);
     await kms.before();
     return { merges: merges.map(() => ({ ok: true })), keys: [kms.key.toString('base64')] };
   };
@@ -54,7 +54,7 @@ test('concurrent merges share a bundle and a message, and a later merge requests
   const { kms, open } = setUp();
   assert.deepEqual(await Promise.all([open(), open('m2'), open()]), [['x'], ['x'], ['x']]);
   await open();
-  assert.deepEqual(kms.asked, ['bundle', 'release 3', 'release 1']);
+  assert.deepEqual(kms.requests, ['bundle', 'release 3', 'release 1']);
 });
 
 test('a bundle is recreated if its key no longer matches', async () => {
@@ -83,5 +83,5 @@ test('a crypto-kms without support for bundles is not asked for every merge', as
   const { kms, open } = setUp();
   kms.before = () => Promise.reject(new ColonnadeError('unavailable', 'no service answers there'));
   assert.deepEqual([await open(), await open()], [undefined, undefined]);
-  assert.equal(kms.asked.length, 2);
+  assert.equal(kms.requests.length, 2);
 });

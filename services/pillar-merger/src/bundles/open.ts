@@ -49,7 +49,7 @@ export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number):
     } catch (cause) {
       const error = toColonnadeError(cause);
       if (remainingMs(call) < MIN_REMAINING_MS) throw toKmsError(error);
-      if (error.code === 'decrypt_failed') groups.forEach(cache.forget);
+      if (error.code === 'decrypt_failed') groups.forEach(cache.evict);
       if (error.code === 'unavailable' || error.code === 'bus_unavailable')
         pausedUntilMs = performance.now() + PAUSE_MS;
       return undefined;

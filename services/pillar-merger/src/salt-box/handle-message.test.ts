@@ -27,7 +27,7 @@ const buildRequest = (minionId: string): SaltBoxRequest => ({
 function createDeps(overrides: Partial<MessageDeps> = {}, claims: ClaimState[] = []): MessageDeps {
   return {
     budget: createByteBudget(1),
-    async answer({ minionId }) {
+    async merge({ minionId }) {
       steps.push(`merge ${minionId}`);
       return { clock: 1, pillar: {} };
     },
@@ -39,9 +39,9 @@ function createDeps(overrides: Partial<MessageDeps> = {}, claims: ClaimState[] =
         return 'heard';
       },
     },
-    places: createSemaphore(1),
+    slots: createSemaphore(1),
     claimed: new Set(),
-    lookEveryMs: 200,
+    pollIntervalMs: 200,
     onTakenOver: () => void steps.push('taken over'),
     ...overrides,
   };
@@ -63,7 +63,7 @@ test('requests get a slot in the order in which they arrived', async () => {
 test('a request that gets no slot is audited and then refused in time', async () => {
   const outcome = await advanceAndWait(
     2000,
-    handleMessage(buildRequest('a'), createDeps({ places: createSemaphore(0) })),
+    handleMessage(buildRequest('a'), createDeps({ slots: createSemaphore(0) })),
   );
   assert.equal(outcome.code, 'overloaded');
   assert.deepEqual(steps, ['record overloaded', 'publish a overloaded']);

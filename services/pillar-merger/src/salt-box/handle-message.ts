@@ -23,11 +23,11 @@ export type SaltBoxOutcome = {
 
 export type MessageDeps = MergeHandler & {
   claims: RequestClaims;
-  places: Semaphore;
+  slots: Semaphore;
   /** The reply channels of the requests that this merger is handling. A job renews their claims. */
   claimed: Set<string>;
   /** How often to check on a request that another merger holds. */
-  lookEveryMs: number;
+  pollIntervalMs: number;
   onTakenOver(request: SaltBoxRequest): void;
 };
 
@@ -42,7 +42,7 @@ export async function handleMessage(request: SaltBoxRequest, deps: MessageDeps):
   try {
     for (let wasHeld = false; ageMs() < BUDGET_MS; wasHeld = true) {
       // Take a slot before claiming, so that a busy merger leaves the request to an idle one.
-      const hasSlot = await deps.places.take(QUEUE_TIMEOUT_MS - ageMs());
+      const hasSlot = await deps.slots.acquire(QUEUE_TIMEOUT_MS - ageMs());
       try {
         const claim = await deps.claims.claim(request.replyTo);
         if (claim === 'answered') break;
@@ -51,9 +51,9 @@ export async function handleMessage(request: SaltBoxRequest, deps: MessageDeps):
           return await replyInSpan(request, hasSlot, deps);
         }
       } finally {
-        if (hasSlot) deps.places.giveBack();
+        if (hasSlot) deps.slots.release();
       }
-      await pause(deps.lookEveryMs, undefined);
+      await pause(deps.pollIntervalMs, undefined);
     }
     return { code: 'other_merger' };
   } catch (error) {
@@ -117,12 +117,12 @@ async function merge(
   // Don't register the minion, because the request doesn't say whether the master has accepted its key.
   const mergeRequest = { ...asked, token, master, register: false, receivedAtMs };
   const answer = await withTimeout(
-    deps.answer(mergeRequest, startCall(remainingMs), reservation),
+    deps.merge(mergeRequest, startCall(remainingMs), reservation),
     remainingMs + TIMEOUT_MARGIN_MS,
     mergeTimeoutError,
   );
   const text = formatSuccessReply(request, answer);
-  reservation.correct(text.length);
+  reservation.adjust(text.length);
   return { text, answer };
 }
 

@@ -25,8 +25,8 @@ type ListenerOptions = MergeHandler & {
   /** Wakes the job that calls `beat`. */
   wake(): void;
   /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
-  standsDown(): boolean;
-  events: SubscriptionTelemetry & {
+  isStandingDown(): boolean;
+  telemetry: SubscriptionTelemetry & {
     dropped(reason: DropReason, facts: { master?: string; reason?: string }): void;
     takenOver(request: Pick<SaltBoxRequest, 'master'>): void;
     ended(request: Pick<SaltBoxRequest, 'master' | 'startedMs' | 'asked'>, outcome: SaltBoxOutcome): void;
@@ -34,7 +34,7 @@ type ListenerOptions = MergeHandler & {
 };
 
 export type SaltBoxListener = Disposable &
-  Pick<SaltBoxSubscription, 'beat' | 'vitals'> & {
+  Pick<SaltBoxSubscription, 'heartbeat' | 'vitals'> & {
     /** Renews the claims on the requests that this merger is handling. Never rejects. */
     renewClaims(): Promise<void>;
     renewEveryMs: number;
@@ -49,47 +49,47 @@ const MAX_LEASE_MS = 1000;
 
 /** Answers Salt.Box's master module on Salt.Box's Redis. Call `drain` before disposing. */
 export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener {
-  const { redis, events, wake } = options;
+  const { redis, telemetry, wake } = options;
   const name = createMergerName();
   const commands = createRedis(redis, 'commands', name);
   const subscriber = createRedis(redis, 'subscriber', name);
   const leaseMs = Math.min(options.claimIdleMs, MAX_LEASE_MS);
   const claims = createRequestClaims(commands, name, leaseMs);
-  const subscription = openSubscription({ commands, subscriber, claims, events, wake });
+  const subscription = openSubscription({ commands, subscriber, claims, telemetry, wake });
   const deps: MessageDeps = {
     budget: options.budget,
-    answer: options.answer,
+    merge: options.merge,
     recordRefusal: options.recordRefusal,
     claims,
-    places: createSemaphore(options.concurrency),
+    slots: createSemaphore(options.concurrency),
     claimed: new Set(),
-    lookEveryMs: Math.ceil(leaseMs / 3),
-    onTakenOver: events.takenOver,
+    pollIntervalMs: Math.ceil(leaseMs / 3),
+    onTakenOver: telemetry.takenOver,
   };
   const inFlight = new Map<string, Promise<void>>();
 
   subscriber.on('messageBuffer', (_channel: Buffer, bytes: Buffer) => {
-    if (options.standsDown()) return;
-    if (inFlight.size >= LIMITS.saltBoxOpenRequests) return events.dropped('overloaded', {});
+    if (options.isStandingDown()) return;
+    if (inFlight.size >= LIMITS.saltBoxOpenRequests) return telemetry.dropped('overloaded', {});
     const request = readRequest(bytes, options);
     if (request === undefined || inFlight.has(request.replyTo)) return;
     const task = handleMessage(request, deps).then((outcome) => {
       inFlight.delete(request.replyTo);
       if (outcome.code === 'lost') subscription.fail(outcome.error);
-      events.ended(request, outcome);
+      telemetry.ended(request, outcome);
     });
     inFlight.set(request.replyTo, task);
   });
 
   return {
-    beat: subscription.beat,
+    heartbeat: subscription.heartbeat,
     vitals: subscription.vitals,
-    renewEveryMs: deps.lookEveryMs,
+    renewEveryMs: deps.pollIntervalMs,
     async renewClaims() {
       await Promise.all(Array.from(deps.claimed, claims.claim)).catch(subscription.fail);
     },
     async check() {
-      const failure = subscription.fault();
+      const failure = subscription.getFailure();
       if (failure !== undefined) throw new Error(failure);
       await commands.ping();
     },
@@ -108,14 +108,14 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
  * Returns undefined for a message that should be ignored. A merger without the master's token doesn't reply, since
  * another merger may have the token.
  */
-function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): SaltBoxRequest | undefined {
+function readRequest(bytes: Buffer, { tokensDir, telemetry }: ListenerOptions): SaltBoxRequest | undefined {
   const startedMs = performance.now();
   const message = parseSaltBoxMessage(bytes);
-  if (message === undefined) return void events.dropped('unreadable', {});
+  if (message === undefined) return void telemetry.dropped('unreadable', {});
   const { master } = message;
   try {
     return { ...message, token: readMasterToken(tokensDir, master), startedMs };
   } catch (error) {
-    return void events.dropped('no_token', { master, reason: toColonnadeError(error).message });
+    return void telemetry.dropped('no_token', { master, reason: toColonnadeError(error).message });
   }
 }

@@ -1,15 +1,15 @@
 /** A semaphore that grants slots in the order in which they were requested. */
 export type Semaphore = {
   /** Returns false if no slot became free within `waitMs`. */
-  take(waitMs: number): Promise<boolean>;
-  giveBack(): void;
+  acquire(waitMs: number): Promise<boolean>;
+  release(): void;
 };
 
 export function createSemaphore(count: number): Semaphore {
   let freeSlots = count;
   const waiters = new Set<(hasSlot: boolean) => void>();
   return {
-    async take(waitMs) {
+    async acquire(waitMs) {
       if (freeSlots > 0) {
         freeSlots -= 1;
         return true;
@@ -24,7 +24,7 @@ export function createSemaphore(count: number): Semaphore {
         }
       });
     },
-    giveBack() {
+    release() {
       const [next] = waiters;
       if (next === undefined) freeSlots += 1;
       else next(true);

@@ -7,10 +7,10 @@ import type { RequestClaims } from './claims.ts';
 
 /** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */
 export type SaltBoxSubscription = Disposable & {
-  /** Subscribes, and detects a hung connection. Never rejects, but sets `fault` on failure. */
-  beat(): Promise<void>;
+  /** Subscribes, and detects a hung connection. Never rejects, but sets `getFailure` on failure. */
+  heartbeat(): Promise<void>;
   /** The reason why the subscription is not working, if any. */
-  fault(): string | undefined;
+  getFailure(): string | undefined;
   /** The fault, or else the channel's number of subscribers at the last beat. */
   vitals(): ServiceVitals;
   /** Reports a failed command, so that the next beat checks the permissions again. */
@@ -20,25 +20,25 @@ export type SaltBoxSubscription = Disposable & {
 export type SubscriptionTelemetry = {
   subscribed(): void;
   unusable(reason: string): void;
-  uncounted(reason: string): void;
+  countFailed(reason: string): void;
 };
 
 type SubscriptionOptions = {
   commands: Redis;
   subscriber: Redis;
   claims: RequestClaims;
-  events: SubscriptionTelemetry;
-  /** Wakes the job that calls `beat`. */
+  telemetry: SubscriptionTelemetry;
+  /** Wakes the job that calls `heartbeat`. */
   wake(): void;
 };
 
 /** Opens both connections without waiting, because Redis may start later. Disposing closes only the subscriber. */
 export function openSubscription(options: SubscriptionOptions): SaltBoxSubscription {
-  const { commands, subscriber, claims, events, wake } = options;
-  const status = createConnectionStatus(events.subscribed);
+  const { commands, subscriber, claims, telemetry, wake } = options;
+  const status = createConnectionStatus(telemetry.subscribed);
   let isOpen = true;
   const fail = (error: unknown): void => {
-    if (isOpen) status.fail(fromRedisError(error).message, events.unusable);
+    if (isOpen) status.fail(fromRedisError(error).message, telemetry.unusable);
   };
   const countStatus = createConnectionStatus(() => {});
   let subscribers: number | undefined;
@@ -49,14 +49,14 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
       countStatus.succeed();
     } catch (error) {
       subscribers = undefined;
-      if (isOpen) countStatus.fail(fromRedisError(error).message, events.uncounted);
+      if (isOpen) countStatus.fail(fromRedisError(error).message, telemetry.countFailed);
     }
   };
   const connections = [commands, subscriber];
   for (const connection of connections) {
     connection.on('error', fail);
     // Keep an earlier error, which is more informative.
-    connection.on('close', () => status.fault() ?? fail(new Error('not connected')));
+    connection.on('close', () => status.getFailure() ?? fail(new Error('not connected')));
     connection.on('ready', wake);
     connection.connect().catch(() => {});
   }
@@ -68,12 +68,12 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
     wasOnReplica = true;
   });
   return {
-    async beat() {
+    async heartbeat() {
       if (!isOpen || connections.some(({ status }) => status !== 'ready')) return;
       try {
         // Test the permissions by publishing an empty reply to a random channel, which needs the same permissions as a
         // real reply.
-        if (status.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
+        if (status.getFailure() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
         if (wasOnReplica) {
           await tryWriting();
           wasOnReplica = false;
@@ -87,9 +87,9 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
         fail(error);
       }
     },
-    fault: status.fault,
+    getFailure: status.getFailure,
     vitals() {
-      const failure = status.fault();
+      const failure = status.getFailure();
       if (failure !== undefined) return { salt_box_fault: failure };
       return subscribers === undefined ? {} : { salt_box_subscribers: subscribers };
     },

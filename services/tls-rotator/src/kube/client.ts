@@ -48,7 +48,12 @@ const REQUEST_TIMEOUT_MS = 15_000;
 const CREDENTIALS_TTL_MS = 30_000;
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
-type ClusterAccess = { options: https.RequestOptions; agent: https.Agent; sign: string; atMs: number };
+type ClusterAccess = {
+  options: https.RequestOptions;
+  agent: https.Agent;
+  tlsSignature: string;
+  atMs: number;
+};
 
 /**
  * Creates a client that uses a kubeconfig's credentials, or the Pod's if no kubeconfig is given. It makes its own
@@ -76,12 +81,12 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     const tls = { ca, cert, key, servername, rejectUnauthorized };
     const tlsSignature = JSON.stringify(tls);
     // The CA or certificate was replaced on disk, and open connections still use the old one.
-    if (access?.sign !== tlsSignature) access?.agent.destroy();
+    if (access?.tlsSignature !== tlsSignature) access?.agent.destroy();
     const agent =
-      access?.sign === tlsSignature
+      access?.tlsSignature === tlsSignature
         ? access.agent
         : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
-    access = { options, agent, sign: tlsSignature, atMs: performance.now() };
+    access = { options, agent, tlsSignature, atMs: performance.now() };
     return access;
   };
   const open = async (method: string, path: string, requestOptions: KubeRequest) =>

@@ -9,34 +9,34 @@ const buildObject = (version: number, name = 'a'): KubeObject => ({
 const createTestCache = () => {
   const changedKeys: string[] = [];
   const cache = createObjectCache<string>({
-    keep: ({ metadata }) => metadata.resourceVersion,
+    transform: ({ metadata }) => metadata.resourceVersion,
     onChange: (key) => void changedKeys.push(key),
   });
   return { ...cache, changed: changedKeys };
 };
 
 test('a late write response does not undo a newer change from the watch', () => {
-  const { put, pass, note, get } = createTestCache();
+  const { put, advanceTo, recordWrite, get } = createTestCache();
   put(buildObject(101));
-  pass('101');
-  note(buildObject(100));
+  advanceTo('101');
+  recordWrite(buildObject(100));
   assert.equal(get('a'), '101');
 });
 
 test('a late write response does not bring back a deleted object', () => {
-  const { put, drop, pass, note, get } = createTestCache();
+  const { put, drop, advanceTo, recordWrite, get } = createTestCache();
   put(buildObject(9));
   drop(buildObject(101));
-  pass('101');
-  note(buildObject(100));
+  advanceTo('101');
+  recordWrite(buildObject(100));
   assert.equal(get('a'), undefined);
 });
 
 test('a write response that is ahead of the watch is kept until the watch catches up', () => {
-  const { put, drop, pass, note, get, changed } = createTestCache();
+  const { put, drop, advanceTo, recordWrite, get, changed } = createTestCache();
   put(buildObject(98));
-  pass('98');
-  note(buildObject(100));
+  advanceTo('98');
+  recordWrite(buildObject(100));
   const changeCount = changed.length;
   put(buildObject(99));
   drop(buildObject(99));
@@ -49,10 +49,10 @@ test('a write response that is ahead of the watch is kept until the watch catche
 });
 
 test('a list removes deleted objects, but not ones created after it', () => {
-  const { replace, note, entries } = createTestCache();
+  const { replace, recordWrite, entries } = createTestCache();
   replace([buildObject(1, 'old'), buildObject(2, 'stays')], '10');
-  note(buildObject(21, 'made'));
-  note(buildObject(22, 'stays'));
+  recordWrite(buildObject(21, 'made'));
+  recordWrite(buildObject(22, 'stays'));
   replace([buildObject(2, 'stays')], '20');
   assert.deepEqual([...entries()].sort(), [
     ['made', '21'],
@@ -61,9 +61,9 @@ test('a list removes deleted objects, but not ones created after it', () => {
 });
 
 test('a list with lower versions is accepted after the store is restored from a backup', () => {
-  const { put, pass, replace, entries } = createTestCache();
+  const { put, advanceTo, replace, entries } = createTestCache();
   put(buildObject(500));
-  pass('500');
+  advanceTo('500');
   replace([buildObject(3)], '100');
   assert.deepEqual([...entries()], [['a', '3']]);
 });

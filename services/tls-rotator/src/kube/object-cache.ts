@@ -9,36 +9,36 @@ type ObjectCache<T> = {
   put(object: KubeObject): void;
   drop(object: KubeObject): void;
   /** Records that the watch has reached this version. */
-  pass(version: string): void;
+  advanceTo(version: string): void;
   /** Replaces the contents with the result of a list. */
   replace(objects: readonly KubeObject[], version: string): void;
   /** Applies the response to one of our writes. It may be ahead of the watch, or behind it if the response was slow. */
-  note(object: KubeObject): void;
+  recordWrite(object: KubeObject): void;
 };
 
-type ObjectCacheOptions<T> = { keep: (object: KubeObject) => T; onChange: (key: string) => void };
+type ObjectCacheOptions<T> = { transform: (object: KubeObject) => T; onChange: (key: string) => void };
 
 /** `ahead` is true if the entry came from a write response that the watch has not reached yet. */
-type Entry<T> = { kept: T; version: string; ahead: boolean };
+type Entry<T> = { value: T; version: string; ahead: boolean };
 
 /**
  * Creates a cache in which an older state never replaces a newer one. Lists and watch events arrive in version order,
  * but the response to one of our writes can arrive after the watch has reported a later change. Applying it would
  * permanently hide that change.
  */
-export function createObjectCache<T>({ keep, onChange }: ObjectCacheOptions<T>): ObjectCache<T> {
+export function createObjectCache<T>({ transform, onChange }: ObjectCacheOptions<T>): ObjectCache<T> {
   const store = new Map<string, Entry<T>>();
   let watchedVersion = '0';
   const set = (object: KubeObject, ahead = false) => {
     const key = getObjectKey(object);
-    store.set(key, { kept: keep(object), version: object.metadata.resourceVersion, ahead });
+    store.set(key, { value: transform(object), version: object.metadata.resourceVersion, ahead });
     onChange(key);
   };
   const isOutdated = (key: string, version: string) => isNewer(store.get(key)?.version ?? '0', version);
   return {
-    get: (key) => store.get(key)?.kept,
+    get: (key) => store.get(key)?.value,
     *entries() {
-      for (const [key, { kept }] of store) yield [key, kept];
+      for (const [key, { value }] of store) yield [key, value];
     },
     put(object) {
       if (!isOutdated(getObjectKey(object), object.metadata.resourceVersion)) set(object);
@@ -48,7 +48,7 @@ export function createObjectCache<T>({ keep, onChange }: ObjectCacheOptions<T>):
       if (isOutdated(key, object.metadata.resourceVersion)) return;
       if (store.delete(key)) onChange(key);
     },
-    pass(version) {
+    advanceTo(version) {
       watchedVersion = version;
     },
     replace(objects, version) {
@@ -68,7 +68,7 @@ export function createObjectCache<T>({ keep, onChange }: ObjectCacheOptions<T>):
       }
       for (const entry of store.values()) entry.ahead = false;
     },
-    note(object) {
+    recordWrite(object) {
       if (isNewer(object.metadata.resourceVersion, watchedVersion)) set(object, true);
     },
   };

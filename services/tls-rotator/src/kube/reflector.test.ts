@@ -26,11 +26,11 @@ test('reopens an idle watch without relisting or raising an alarm', async (t) =>
   } as unknown as KubeClient;
   await using _reflector = startReflector(client, {
     path: '/api/v1/namespaces',
-    keep: (object) => object,
+    transform: (object) => object,
     onChange: () => {},
     relistMs: 60_000,
     silenceMs: 2000,
-    watcher: {
+    telemetry: {
       relisted: () => calls.push('list'),
       watchSilent: () => calls.push('silent'),
       watchFailed: (_path, { message }) => calls.push(message),

@@ -9,14 +9,14 @@ export type ReflectorOptions<T> = {
   /** Selects one named object in every namespace: `metadata.name=ingress-tls`. */
   fieldSelector?: string;
   /** Extracts the part of an object to cache. The rest is not kept in memory. */
-  keep: (object: KubeObject) => T;
+  transform: (object: KubeObject) => T;
   /** Called when an object is added, changed or deleted. */
   onChange: (key: string) => void;
   /** The interval between full lists, before jitter. */
   relistMs: number;
   /** A watch that stays open but silent for this long is considered dead. */
   silenceMs: number;
-  watcher: ReflectorTelemetry;
+  telemetry: ReflectorTelemetry;
 };
 
 export type ReflectorTelemetry = {
@@ -33,9 +33,9 @@ export type Reflector<T> = AsyncDisposable & {
   synced: Promise<void>;
   isSynced(): boolean;
   /** Like `synced`, but rejects with `forbidden` while the API server denies the list. */
-  listed(): Promise<void>;
+  waitUntilListed(): Promise<void>;
   /** Caches an object from an API response, unless the watch has already passed its version. */
-  note(object: KubeObject): void;
+  recordWrite(object: KubeObject): void;
 };
 
 const PAGE_SIZE = '500';
@@ -69,20 +69,20 @@ export function startReflector<T>(client: KubeClient, options: ReflectorOptions<
     },
   };
   const telemetry: ReflectorTelemetry = {
-    ...options.watcher,
+    ...options.telemetry,
     watchFailed(path, error) {
-      options.watcher.watchFailed(path, error);
+      options.telemetry.watchFailed(path, error);
       if (error.code === 'forbidden') refused.reject(error);
     },
   };
-  const done = listAndWatch(client, { ...options, watcher: telemetry }, sink, stopped.signal);
+  const done = listAndWatch(client, { ...options, telemetry }, sink, stopped.signal);
   return {
     get: cache.get,
     entries: cache.entries,
     synced: firstList.promise,
     isSynced: () => synced,
-    listed: () => Promise.race([firstList.promise, refused.promise]),
-    note: cache.note,
+    waitUntilListed: () => Promise.race([firstList.promise, refused.promise]),
+    recordWrite: cache.recordWrite,
     async [Symbol.asyncDispose]() {
       stopped.abort();
       // Otherwise a pass that is waiting for the first list would block its IngressTLS forever.
@@ -96,7 +96,7 @@ type Sink = {
   put(object: KubeObject): void;
   drop(object: KubeObject): void;
   /** Records that the watch has reached this version. */
-  pass(version: string): void;
+  advanceTo(version: string): void;
   replace(objects: readonly KubeObject[], version: string): void;
 };
 
@@ -110,7 +110,7 @@ async function listAndWatch<T>(
     try {
       const { version, objects } = await listAll(client, options, stop);
       sink.replace(objects, version);
-      options.watcher.relisted(options.path);
+      options.telemetry.relisted(options.path);
       failures = 0;
       await watchFrom(client, options, sink, version, stop);
     } catch (cause) {
@@ -120,7 +120,7 @@ async function listAndWatch<T>(
         cause instanceof ColonnadeError ? cause : new ColonnadeError('internal', 'a watch failed', { cause });
       // After a 410 Gone, list again immediately.
       if (error.code === 'expired') continue;
-      options.watcher.watchFailed(options.path, error);
+      options.telemetry.watchFailed(options.path, error);
       await pause(computeBackoffMs(failures, { firstMs: 200, maxMs: 30_000, jitter: STANDARD_JITTER }), stop);
     }
   }
@@ -164,13 +164,13 @@ async function watchFrom<T>(
     version = object.metadata.resourceVersion;
     if (type === 'DELETED') sink.drop(object);
     else if (type !== 'BOOKMARK') sink.put(object);
-    sink.pass(version);
+    sink.advanceTo(version);
   };
   for (let shortWatches = 0; !stop.aborted && performance.now() < relistAt; ) {
     const [startMs, previousVersion] = [performance.now(), version];
     const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAt }, stop);
     if (endReason === 'silent') {
-      options.watcher.watchSilent(options.path);
+      options.telemetry.watchSilent(options.path);
       return;
     }
     // A watch that keeps closing immediately without events suggests a load balancer with no API server behind it.

@@ -43,12 +43,12 @@ describe('work on a node', () => {
     const steps: string[] = [];
     const tooLong = new AbortController();
     const session = {
-      async look() {
+      async readFacts() {
         nowMs += 1000;
         if (nowMs > 1_000_000) tooLong.abort();
         return inspect();
       },
-      inspect: async () => ({ ready: false }),
+      inspectServer: async () => ({ ready: false }),
       run: async (_: unknown, { verb }: { verb: string }) => void steps.push(verb),
     } as unknown as NodeSession;
     const base: DriveNodeJob = {
@@ -66,8 +66,8 @@ describe('work on a node', () => {
         readyTimeoutMs: 300_000,
       },
       payload: { bundle: '', key: undefined },
-      gate: async () => ({ gate: undefined, gateReload: undefined }),
-      mayBegin: () => true,
+      checkGates: async () => ({ gate: undefined, gateReload: undefined }),
+      canBegin: () => true,
       isOutdated: () => false,
       onPhase: async () => {},
       onStep: async () => {},
@@ -155,10 +155,10 @@ describe('work on a node', () => {
       });
       const phases: string[] = [];
       const late = createJob(() => finished, {
-        mayBegin: () => false,
+        canBegin: () => false,
         onPhase: async (reportedPhase) => void phases.push(reportedPhase),
       });
-      late.job.session.inspect = async () => ({ ready: true });
+      late.job.session.inspectServer = async () => ({ ready: true });
       assert.deepEqual([(await driveNode(late.job)).end, phases, late.steps], [end, [phase], []]);
     }
   });

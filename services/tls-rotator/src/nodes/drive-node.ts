@@ -27,9 +27,9 @@ export type DriveNodeJob = {
    * Returns the reasons, if any, that the node's API server must not be stopped or its file changed right now. Called
    * before each step.
    */
-  gate: () => Promise<Gates>;
+  checkGates: () => Promise<Gates>;
   /** Whether work on a node may start, which requires being the leader and not being paused. */
-  mayBegin: () => boolean;
+  canBegin: () => boolean;
   /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
   pollMs: number;
@@ -56,7 +56,7 @@ const MAX_HELPER_ATTEMPTS = 3;
  */
 export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
   const failures = new Map<NodeAction['do'], number>();
-  const state: NodeState = { facts: undefined, awayUntilMs: 0, starts: NO_STARTS };
+  const state: NodeState = { facts: undefined, parkedUntilMs: 0, starts: NO_STARTS };
   for (;;) {
     let action: NodeAction = { do: 'nothing' };
     try {
@@ -71,7 +71,7 @@ export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
       failures.set(action.do, count);
       await job.onStepFailed(action.do, error);
       const isPossiblyParked =
-        performance.now() < state.awayUntilMs && (action.do !== 'park' || error.retryable);
+        performance.now() < state.parkedUntilMs && (action.do !== 'park' || error.retryable);
       if (!isPossiblyParked && count >= MAX_HELPER_ATTEMPTS) return giveUp(error, action, state.facts);
       await pause(
         computeBackoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: STANDARD_JITTER }),
@@ -84,17 +84,18 @@ export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
 }
 
 /**
- * The node's last known state. Its manifest may be parked until `awayUntilMs`, after which the node restores it on its
+ * The node's last known state. Its manifest may be parked until `parkedUntilMs`, after which the node restores it on its
  * own.
  */
-type NodeState = { facts: NodeFacts | undefined; awayUntilMs: number; starts: ApiServerStarts };
+type NodeState = { facts: NodeFacts | undefined; parkedUntilMs: number; starts: ApiServerStarts };
 
 async function refreshNodeState(job: DriveNodeJob, state: NodeState): Promise<NodeFacts> {
-  const facts = await job.session.look(job.access);
+  const facts = await job.session.readFacts(job.access);
   const { where, ageMs } = facts.manifest;
   state.facts = facts;
   state.starts = addStarts(state.starts, facts);
-  state.awayUntilMs = where === 'parked' ? performance.now() + computeRestoreTimeoutMs(job.oidc) - ageMs : 0;
+  state.parkedUntilMs =
+    where === 'parked' ? performance.now() + computeRestoreTimeoutMs(job.oidc) - ageMs : 0;
   return facts;
 }
 
@@ -105,7 +106,7 @@ async function runStep(
   state: NodeState,
   facts: NodeFacts,
 ): Promise<DriveNodeResult | undefined> {
-  if (isNewWork(action, facts) && !job.mayBegin()) {
+  if (isNewWork(action, facts) && !job.canBegin()) {
     const message = 'work on a new node cannot start right now';
     await job.onPhase('Waiting', message, facts);
     return { end: 'waiting', message };
@@ -120,7 +121,7 @@ async function runStep(
     await pause(job.pollMs, job.stop);
     return undefined;
   }
-  if (action.do === 'park') state.awayUntilMs = performance.now() + computeRestoreTimeoutMs(job.oidc);
+  if (action.do === 'park') state.parkedUntilMs = performance.now() + computeRestoreTimeoutMs(job.oidc);
   await applyChange(job, action);
   state.starts = NO_STARTS;
   if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
@@ -162,11 +163,11 @@ async function decideNextAction(
 ): Promise<NodeAction> {
   if (facts.manifest.where !== 'in-place')
     return chooseNextAction(facts, job.plan, { ready: false, gate: undefined });
-  const { ready, probeError } = await job.session.inspect(job.access);
+  const { ready, probeError } = await job.session.inspectServer(job.access);
   const usesReload = job.plan.reload !== undefined || facts.journal?.apply === 'reload';
-  const loaded = ready && usesReload ? await job.session.loaded(job.access) : undefined;
+  const loaded = ready && usesReload ? await job.session.fetchLoadedHash(job.access) : undefined;
   const server = { ready, probeError, loaded, isCrashLoop: isCrashLoop(starts, facts) };
-  return chooseNextAction(facts, job.plan, { ...server, ...(await job.gate()) });
+  return chooseNextAction(facts, job.plan, { ...server, ...(await job.checkGates()) });
 }
 
 /**

@@ -106,9 +106,9 @@ async function readSecretField(
 export type NodeInspection = ApiServerState & {
   node: NodeAddress;
   session: NodeSession;
-  /** Undefined if the node could not be inspected, in which case `fault` says why. */
+  /** Undefined if the node could not be inspected, in which case `failure` says why. */
   facts: NodeFacts | undefined;
-  fault: string | undefined;
+  failure: string | undefined;
   plan: (NodePlan & { bundle: string }) | undefined;
   /** How to reach the node. If work is in progress, the CA path is the one that the work started with. */
   access: NodeSessionAccess;
@@ -129,7 +129,7 @@ async function inspectNode(
   allowed: Allowlist,
 ): Promise<InspectedState> {
   let access = requestedAccess;
-  let facts = await session.look(access);
+  let facts = await session.readFacts(access);
   const { file, apply } = facts.journal ?? {};
   const originalFile = file === undefined || file === access.paths.ca ? undefined : file;
   if (originalFile !== undefined) {
@@ -139,7 +139,7 @@ async function inspectNode(
         `work on ${originalFile} has already started, but ALLOWED_NODE_PATHS does not allow that path`,
       );
     access = { ...requestedAccess, paths: { ...requestedAccess.paths, ca: originalFile } };
-    facts = await session.look(access);
+    facts = await session.readFacts(access);
   }
   const currentText = facts.ca === undefined ? '' : await session.readCa(access);
   if (facts.ca !== undefined && sha256Hex(currentText) !== facts.ca.hash)
@@ -151,10 +151,12 @@ async function inspectNode(
     facts.journal === undefined
       ? currentText
       : await readPreviouslyTrusted(session, access, facts.journal, currentText);
-  const server = await session.inspect(access);
+  const server = await session.inspectServer(access);
   const loaded =
-    server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
-  return { access, facts, present: currentText, trusted, ...server, loaded, begunWith: originalFile };
+    server.ready && (reload.enabled || apply === 'reload')
+      ? await session.fetchLoadedHash(access)
+      : undefined;
+  return { access, facts, currentText, trusted, ...server, loaded, originalFile };
 }
 
 /**
@@ -194,7 +196,7 @@ export async function inspectNodes(
     const { node } = session;
     try {
       const snapshot = await inspectNode(session, access, oidc, allowed);
-      return { node, session, ...snapshot, fault: undefined, plan: planNode(job, snapshot) };
+      return { node, session, ...snapshot, failure: undefined, plan: planNode(job, snapshot) };
     } catch (cause) {
       const error = toColonnadeError(cause);
       const emptyState = { facts: undefined, ready: false, loaded: undefined, plan: undefined };
@@ -202,7 +204,7 @@ export async function inspectNodes(
         node,
         session,
         access,
-        fault: error.message,
+        failure: error.message,
         obstacle: classifyInspectionError(error),
         ...emptyState,
       };

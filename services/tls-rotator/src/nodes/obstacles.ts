@@ -15,10 +15,10 @@ export function findObstacle(
   graceMs: number,
 ): RotationRefusal | undefined {
   const obstacles = inspections.flatMap((inspection) => {
-    const { node, facts, plan, fault, obstacle } = inspection;
+    const { node, facts, plan, failure, obstacle } = inspection;
     const { name } = node;
     const downReason =
-      fault ??
+      failure ??
       findDownReason(facts ?? { processes: [] }, inspection, plan && !plan.reload ? 'restart' : undefined);
     const isOurRestart = facts !== undefined && hasUnfinishedWork(facts);
     const sinceMs = downSince.get(name) ?? performance.now();

@@ -35,7 +35,7 @@ export function parseNodeFacts(text: string, file: string): NodeFacts & { words:
       .filter(([, content]) => isSamePod(pod, parsePod(decodeBase64(content))))
       .map(([path]) => decodeBase64(path)),
     processes: servers.map(({ process }) => process),
-    words: server?.words ?? getCommandLine(pod),
+    words: server?.args ?? getCommandLine(pod),
     logs: findRows('log').map(([path, age]) => ({ path: decodeBase64(path), ageMs: parseAge(age) })),
     savedLog: savedLog && decodeBase64(savedLog[0]),
     armed: lines.includes('armed'),
@@ -50,10 +50,10 @@ function parseProcess(
   [id = '', age, commandLine, sameFile]: readonly string[],
   file: string,
   pod: Pod | undefined,
-): { process: NodeProcess; words: readonly string[] } {
+): { process: NodeProcess; args: readonly string[] } {
   const args = decodeBase64(commandLine).split('\n');
   const unread = sameFile === 'same-file' ? undefined : checkProcessReadsFile(file, args, pod);
-  return { process: { id, ageMs: parseAge(age), unread }, words: args };
+  return { process: { id, ageMs: parseAge(age), unread }, args };
 }
 
 function decodeBase64(base64 = ''): string {

@@ -54,14 +54,7 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
       armed: false,
       journal,
     } as const;
-    const snapshot = {
-      present: currentText,
-      trusted: currentText,
-      facts,
-      ready,
-      loaded,
-      begunWith: undefined,
-    };
+    const snapshot = { currentText, trusted: currentText, facts, ready, loaded, originalFile: undefined };
     return planNode({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, snapshot).bundle;
   }
 

@@ -46,7 +46,7 @@ export type RolloutResult = {
   /** Whether any node still has work in progress. */
   unfinished: boolean;
   /** The delay before the next check. */
-  againMs?: number;
+  requeueMs?: number;
 };
 
 export function buildDoneResult(nodes: readonly NodeStatus[]): RolloutResult {
@@ -81,7 +81,7 @@ export function buildTrustFacts(
 
 /** The inspection results that a node's plan depends on. */
 export type NodeSnapshot = {
-  present: string;
+  currentText: string;
   /** The CAs to keep trusting in addition to the new ones. */
   trusted: string;
   facts: NodeFacts;
@@ -89,7 +89,7 @@ export type NodeSnapshot = {
   /** The SHA-256 of the API server's loaded configuration, or undefined if it reports none. */
   loaded: string | undefined;
   /** The file that work started with, if the spec now names a different one. */
-  begunWith: string | undefined;
+  originalFile: string | undefined;
 };
 
 /**
@@ -98,18 +98,18 @@ export type NodeSnapshot = {
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
 export function planNode(job: RolloutPlanJob, snapshot: NodeSnapshot): NodePlan & { bundle: string } {
-  const { present, trusted, facts, begunWith } = snapshot;
+  const { currentText, trusted, facts, originalFile } = snapshot;
   const { oidc, source } = job;
   const basePlan = {
     ...computeAttemptIds(job),
-    ...buildPlanSettings(oidc, begunWith === undefined ? undefined : facts.journal),
+    ...buildPlanSettings(oidc, originalFile === undefined ? undefined : facts.journal),
   };
   const bundle = source?.facts.caBundle;
   const shouldOnlyFinish =
-    begunWith !== undefined || (job.finishOnly === true && facts.journal !== undefined);
+    originalFile !== undefined || (job.finishOnly === true && facts.journal !== undefined);
   if (bundle === undefined || shouldOnlyFinish) {
     const target = facts.journal?.target ?? facts.ca?.hash ?? '';
-    return { ...basePlan, target, keyTarget: undefined, bundle: present };
+    return { ...basePlan, target, keyTarget: undefined, bundle: currentText };
   }
   const trust = buildTrustFacts(job, bundle);
   // Older Kubernetes releases parse more, and the ingress may still depend on such a CA. Once work has started, the

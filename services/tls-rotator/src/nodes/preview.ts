@@ -39,13 +39,13 @@ function previewStep(
   inspections: readonly NodeInspection[],
   oidc: OidcSpec,
 ): NodeStep {
-  const { node, facts, plan, ready, probeError, loaded, fault } = inspection;
+  const { node, facts, plan, ready, probeError, loaded, failure } = inspection;
   const buildStep = (does: NodeStep['does'], reason: string): NodeStep => ({
     name: node.name,
     does,
     why: reason,
   });
-  if (facts === undefined || plan === undefined) return buildStep('unreachable', fault ?? '');
+  if (facts === undefined || plan === undefined) return buildStep('unreachable', failure ?? '');
   if (isNodeDone(inspection)) return buildStep('done', '');
   if (inspection.obstacle !== undefined) return buildStep('wait', inspection.obstacle.message);
   if (hasUnfinishedWork(facts)) return buildStep('finish', 'work on this node is unfinished');

@@ -74,15 +74,12 @@ async function rollOnce(deps: RollerDeps, job: RolloutJob, state: RolloutState):
     inspections = await inspectNodes(deps, job, (node) => getOrCreateSession(state, node));
   } catch (error) {
     // Poll, because the SSH Secrets and the Nodes are not watched.
-    return { ...toRefusedResult(toColonnadeError(error), job), againMs: 5 * deps.pollMs };
+    return { ...toRefusedResult(toColonnadeError(error), job), requeueMs: 5 * deps.pollMs };
   }
   const statusRows = createNodeStatusRows(job.status.nodes ?? [], inspections);
   const obstacle = findObstacle(inspections, state.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
   const onProgress = (result: RolloutResult) => job.onProgress(withObstacle(result, obstacle));
-  return withObstacle(
-    await rollNextNode(deps, { ...job, onProgress, looks: inspections, book: statusRows }),
-    obstacle,
-  );
+  return withObstacle(await rollNextNode(deps, { ...job, onProgress, inspections, statusRows }), obstacle);
 }
 
 /** Returns the node's session, creating a new one if its address has changed. */
@@ -109,14 +106,14 @@ function toRefusedResult(error: ColonnadeError, { status }: RolloutJob): Rollout
   };
 }
 
-type RolloutContext = RolloutJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
+type RolloutContext = RolloutJob & { inspections: readonly NodeInspection[]; statusRows: NodeStatusRows };
 
 async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<RolloutResult> {
-  const { looks: inspections, book: statusRows, status, source } = context;
+  const { inspections, statusRows, status, source } = context;
   // A node that needs no change only gets a warning about other manifests, so that they cannot block a renewal.
   for (const inspection of inspections)
     if (source !== undefined && inspection.facts !== undefined && isNodeDone(inspection))
-      statusRows.note(
+      statusRows.update(
         inspection.node.name,
         'Done',
         describeDuplicateManifests(inspection.facts) ?? '',
@@ -141,14 +138,14 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
     return buildWaitingResult(
       deps,
       statusRows,
-      `${unreachable[0]?.node.name}: ${unreachable[0]?.fault ?? ''}`,
+      `${unreachable[0]?.node.name}: ${unreachable[0]?.failure ?? ''}`,
       false,
     );
   }
   // A rollback that was reported as failed stays that way in the status until it has a new result.
   const reportedStop = inspection.facts.journal?.phase === 'back' ? stopped : undefined;
   const result = await driveNode(createDriveJob(deps, context, inspection, reportedStop !== undefined));
-  const recheck = { againMs: RECHECK_POLLS * deps.pollMs };
+  const recheck = { requeueMs: RECHECK_POLLS * deps.pollMs };
   if (result.end === 'waiting' && reportedStop !== undefined)
     return { ...buildStoppedResult(reportedStop, statusRows, true), ...recheck };
   if (result.end !== 'stopped')
@@ -189,7 +186,7 @@ function buildWaitingResult(
     message,
     nodes: statusRows.rows(),
     unfinished: unfinished || hasUnreachableWork(statusRows),
-    againMs: message === '' ? 100 : Math.max(pollMs, 1000),
+    requeueMs: message === '' ? 100 : Math.max(pollMs, 1000),
   };
 }
 
@@ -220,7 +217,7 @@ function createDriveJob(
   inspection: NodeInspection,
   isQuiet: boolean,
 ): DriveNodeJob {
-  const { looks: inspections, book: statusRows, oidc, ingress } = context;
+  const { inspections, statusRows, oidc, ingress } = context;
   const { access } = inspection;
   const { name } = inspection.node;
   const plan = inspection.plan as NonNullable<NodeInspection['plan']>;
@@ -235,12 +232,12 @@ function createDriveJob(
     pollMs: deps.pollMs,
     stop: context.stop,
     payload: { bundle: plan.bundle, key: context.source?.caKey },
-    mayBegin: () => deps.isLeader() && !context.finishOnly,
+    canBegin: () => deps.isLeader() && !context.finishOnly,
     isOutdated: context.isOutdated,
-    async gate() {
+    async checkGates() {
       const others = inspections.filter((candidate) => candidate !== inspection);
       const views = await Promise.all(
-        others.map(async (other) => ({ name: other.node.name, ready: await other.session.ready(access) })),
+        others.map(async (other) => ({ name: other.node.name, ready: await other.session.isReady(access) })),
       );
       return {
         gate: findRestartBlocker(name, views, oidc.restart.allowDowntime),
@@ -252,7 +249,7 @@ function createDriveJob(
       // Don't report a failure as progress. It is reported at the end of the pass, and `stopped` must not be cleared
       // before then.
       if (
-        !statusRows.note(name, phase, message, facts) ||
+        !statusRows.update(name, phase, message, facts) ||
         isQuiet ||
         phase === 'Failed' ||
         phase === 'RolledBack'

@@ -97,17 +97,17 @@ export type NodeSessionAccess = {
 export type NodeSession = AsyncDisposable & {
   node: NodeAddress;
   /** @throws ColonnadeError from `connectSsh` and `runHelper` */
-  look(access: NodeSessionAccess): Promise<NodeFacts>;
+  readFacts(access: NodeSessionAccess): Promise<NodeFacts>;
   readCa(access: NodeSessionAccess): Promise<string>;
   /** Returns an empty string if the manifest is not in its folder. */
   readManifest(access: NodeSessionAccess): Promise<string>;
   /** Reads the backup of the original file, which is stored next to the journal. */
   readPrevious(access: NodeSessionAccess): Promise<string>;
   /** Checks the API server at the address that the latest `look` found. */
-  inspect(access: NodeSessionAccess): Promise<ApiServerState>;
-  ready(access: NodeSessionAccess): Promise<boolean>;
+  inspectServer(access: NodeSessionAccess): Promise<ApiServerState>;
+  isReady(access: NodeSessionAccess): Promise<boolean>;
   /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
-  loaded(access: NodeSessionAccess): Promise<string | undefined>;
+  fetchLoadedHash(access: NodeSessionAccess): Promise<string | undefined>;
   run(
     access: NodeSessionAccess,
     step: { verb: HelperVerb; args?: readonly string[]; input?: string },
@@ -148,8 +148,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     );
   return {
     node,
-    inspect: inspectServer,
-    async look(access) {
+    inspectServer,
+    async readFacts(access) {
       const { words, ...facts } = parseNodeFacts(await callHelper(access, { verb: 'look' }), access.paths.ca);
       host = getListeningAddress(words, access.probe.port);
       return facts;
@@ -157,8 +157,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     readCa: (access) => callHelper(access, { verb: 'read-ca' }),
     readManifest: (access) => callHelper(access, { verb: 'read-manifest' }),
     readPrevious: (access) => callHelper(access, { verb: 'read-previous' }),
-    ready: async (access) => (await inspectServer(access)).ready,
-    async loaded(access) {
+    isReady: async (access) => (await inspectServer(access)).ready,
+    async fetchLoadedHash(access) {
       try {
         return await fetchLoadedConfigHash(await ensureConnected(access), { ...access.probe, host });
       } catch {

@@ -11,7 +11,7 @@ test('a pass between resyncs skips the nodes without delaying their next inspect
   const job = { ingress: { metadata: {} }, status: {} } as RolloutJob;
   await unlessSettled(job, roll);
   t.mock.timers.tick(900);
-  assert.equal((await unlessSettled(job, roll)).againMs, 100);
+  assert.equal((await unlessSettled(job, roll)).requeueMs, 100);
   assert.equal(roll.mock.callCount(), 1);
   t.mock.timers.tick(100);
   await unlessSettled(job, roll);

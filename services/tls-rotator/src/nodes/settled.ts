@@ -16,15 +16,14 @@ export type SettledGuard = (job: RolloutJob, roll: () => Promise<RolloutResult>)
  * state changes.
  */
 export function createSettledGuard(resyncMs: number): SettledGuard {
-  let settled: { sign: string; untilMs: number } | undefined;
+  let settled: { signature: string; untilMs: number } | undefined;
   return async (job, roll) => {
     const signature = hashDesiredState(job);
-    const requeueMs = settled?.sign === signature ? settled.untilMs - performance.now() : 0;
+    const requeueMs = settled?.signature === signature ? settled.untilMs - performance.now() : 0;
     // Return the remaining time, or every skipped pass would postpone the next inspection.
-    if (requeueMs > 0) return { ...buildDoneResult(job.status.nodes ?? []), againMs: requeueMs };
+    if (requeueMs > 0) return { ...buildDoneResult(job.status.nodes ?? []), requeueMs };
     const result = await roll();
-    settled =
-      result.state === 'done' ? { sign: signature, untilMs: performance.now() + resyncMs } : undefined;
+    settled = result.state === 'done' ? { signature, untilMs: performance.now() + resyncMs } : undefined;
     return result;
   };
 }

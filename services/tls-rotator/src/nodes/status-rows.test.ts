@@ -12,7 +12,7 @@ test('work counts as started even in the same second that earlier work finished'
     [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeInspection],
   );
   const inProgressFlags = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
-    statusRows.note('one', phase, '', facts);
+    statusRows.update('one', phase, '', facts);
     return statusRows.rows().some(isNodeInProgress);
   });
   assert.deepEqual(inProgressFlags, [true, false, true]);

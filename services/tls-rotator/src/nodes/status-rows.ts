@@ -8,7 +8,7 @@ import { isNodeDone } from './preview.ts';
 export type NodeStatusRows = {
   rows(): readonly NodeStatus[];
   /** @returns whether the row's phase or message changed */
-  note(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
+  update(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
 };
 
 /**
@@ -29,7 +29,7 @@ export function createNodeStatusRows(
   );
   return {
     rows: () => [...rows.values()],
-    note(name, phase, message, facts) {
+    update(name, phase, message, facts) {
       const previousRow = rows.get(name);
       if (previousRow === undefined) return false;
       const row: NodeStatus = { ...previousRow, phase, message, caHash: getNodeCaHash(facts) };
@@ -48,7 +48,7 @@ export function createNodeStatusRows(
 }
 
 function buildInitialRow(previousRows: readonly NodeStatus[], inspection: NodeInspection): NodeStatus {
-  const { node, facts, fault, fingerprint } = inspection;
+  const { node, facts, failure, fingerprint } = inspection;
   const previousRow: NodeStatus = previousRows.find(
     (row) => row.name === node.name && row.address === node.address,
   ) ?? {
@@ -56,7 +56,7 @@ function buildInitialRow(previousRows: readonly NodeStatus[], inspection: NodeIn
     phase: 'Pending',
   };
   const { message, fingerprint: _fingerprint, ...carriedFields } = previousRow;
-  if (facts === undefined) return { ...carriedFields, phase: 'Unreachable', message: fault ?? '' };
+  if (facts === undefined) return { ...carriedFields, phase: 'Unreachable', message: failure ?? '' };
   // A node that finished an earlier rollout is not done while it waits for its turn in this one.
   const isOutdated =
     carriedFields.phase === 'Unreachable' || (carriedFields.phase === 'Done' && !isNodeDone(inspection));

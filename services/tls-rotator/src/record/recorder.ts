@@ -32,7 +32,7 @@ export type ActivityRecorderDeps = {
   auditor: AuditRecorder;
   /** The user name in audit records, which matches our identity on the API server. */
   username: string;
-  failed: (kind: string, error: unknown) => void;
+  onError: (kind: string, error: unknown) => void;
 };
 
 type StatusEvent = { type: 'Normal' | 'Warning'; reason: string; message: string; event?: TlsEventType };
@@ -84,7 +84,7 @@ type AuditedAction = {
 };
 
 async function recordAudit(
-  { auditor, username, failed }: ActivityRecorderDeps,
+  { auditor, username, onError }: ActivityRecorderDeps,
   { metadata }: IngressTls,
   action: AuditedAction,
 ): Promise<void> {
@@ -95,7 +95,7 @@ async function recordAudit(
   await auditor
     .begin(request)
     .completeBatched({ ...outcome, annotations })
-    .catch((error: unknown) => failed('audit', error));
+    .catch((error: unknown) => onError('audit', error));
 }
 
 function toBusMessage({ metadata }: IngressTls, { event, reason, message }: StatusEvent) {
@@ -111,7 +111,7 @@ function toBusMessage({ metadata }: IngressTls, { event, reason, message }: Stat
 
 /** Events for cluster-scoped objects go in the `default` namespace. */
 async function sendKubeEvent(
-  { client, failed }: ActivityRecorderDeps,
+  { client, onError }: ActivityRecorderDeps,
   { metadata: { name, uid } }: IngressTls,
   statusEvent: StatusEvent,
 ): Promise<void> {
@@ -134,7 +134,7 @@ async function sendKubeEvent(
   };
   await client
     .request('POST', '/api/v1/namespaces/default/events', { body })
-    .catch((error) => failed('event', toColonnadeError(error)));
+    .catch((error) => onError('event', toColonnadeError(error)));
 }
 
 /** Describes the differences between two statuses. Anything unchanged is not reported again. */

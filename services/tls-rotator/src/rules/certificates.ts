@@ -76,7 +76,7 @@ const EXPLICIT_CURVE_PROBLEM =
 export function checkSource(material: SourceMaterial, nowMs: number): SourceVerdict {
   const chain = parseCertificates(material.crt, 'tls.crt');
   const bundle = material.ca === undefined ? undefined : parseCertificates(material.ca, 'the CA bundle');
-  const problems: SourceProblem[] = [...chain.faults, ...(bundle?.faults ?? [])];
+  const problems: SourceProblem[] = [...chain.problems, ...(bundle?.problems ?? [])];
   const [leaf] = chain.certificates;
   const key = parseKey(material.key, 'tls.key');
   if (typeof key === 'string') problems.push({ check: 'key', reason: key });
@@ -140,8 +140,8 @@ export function sha256Hex(text: string | Uint8Array): string {
 function parseCertificates(
   text: string,
   fileLabel: string,
-): { certificates: X509Certificate[]; faults: SourceProblem[] } {
-  const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
+): { certificates: X509Certificate[]; problems: SourceProblem[] } {
+  const fail = (reason: string) => ({ certificates: [], problems: [{ check: 'pem' as const, reason }] });
   if (text.length > MAX_BYTES) return fail(`${fileLabel} is larger than ${MAX_BYTES} bytes`);
   const blocks = [...text.matchAll(PEM_BLOCK)];
   if (blocks.length === 0) return fail(`${fileLabel} contains no PEM block`);
@@ -163,7 +163,7 @@ function parseCertificates(
     if (certificates.at(-1)?.raw.includes(EXPLICIT_CURVE))
       return fail(`certificate ${index + 1} of ${fileLabel} ${EXPLICIT_CURVE_PROBLEM}`);
   }
-  return { certificates, faults: [] };
+  return { certificates, problems: [] };
 }
 
 function parseKey(text: string, fileLabel: string): KeyObject | string {

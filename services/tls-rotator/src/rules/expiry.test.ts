@@ -25,7 +25,7 @@ async function getAlertLevel(...certificates: [lifetime: number, left: number][]
   const { fields, verdicts } = computeStatus({}, { source: { ok: true, source } });
   const metrics = createMetrics('tls-rotator');
   const status = { ...fields, conditions: computeConditions([], verdicts, 1, inDays(0)) };
-  createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).statusIs({
+  createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).recordStatus({
     name: 'a',
     status,
     stages,

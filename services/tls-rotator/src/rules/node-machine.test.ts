@@ -89,29 +89,29 @@ class SimulatedNode {
   }
 
   apply(action: NodeAction): void {
-    const effects = this.effectsOf(action);
+    const effects = this.listEffects(action);
     if (effects.length === 0) this.tick(1000);
     for (const effect of effects) this.effect(effect);
   }
 
-  private effectsOf(action: NodeAction): (() => void)[] {
+  private listEffects(action: NodeAction): (() => void)[] {
     switch (action.do) {
       case 'begin':
-        return [() => this.keep(), () => this.note(action.journal)];
+        return [() => this.keep(), () => this.writeJournal(action.journal)];
       case 'write':
         return [() => this.write(action.which)];
       case 'arm':
         return [() => this.arm()];
       case 'park':
-        return [() => this.arm(), () => this.note(action.journal), () => this.park()];
+        return [() => this.arm(), () => this.writeJournal(action.journal), () => this.park()];
       case 'unpark':
         return [() => this.move('in-place')];
       case 'roll-back':
-        return [() => this.note(action.journal)];
+        return [() => this.writeJournal(action.journal)];
       case 'annotate':
-        return [() => this.move('in-place'), () => this.note({ ...action.journal, annotated: true })];
+        return [() => this.move('in-place'), () => this.writeJournal({ ...action.journal, annotated: true })];
       case 'finish':
-        return [() => this.disarm(), () => this.note(undefined)];
+        return [() => this.disarm(), () => this.writeJournal(undefined)];
       default:
         return [];
     }
@@ -121,7 +121,7 @@ class SimulatedNode {
     if (this.journal === undefined) this.kept = this.ca?.hash;
   }
 
-  private note(journal: NodeJournal | undefined): void {
+  private writeJournal(journal: NodeJournal | undefined): void {
     this.journal = journal;
   }
 

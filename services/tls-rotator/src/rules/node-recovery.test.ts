@@ -75,14 +75,14 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
     const outcome = roll(node, plan, (step) => {
       for (const [atStep, fault] of faults) if (atStep === step) node.faults.add(fault);
       const kill = kills.find(([atStep]) => atStep === step);
-      node.pass(kill?.[1] ?? 0);
+      node.advance(kill?.[1] ?? 0);
       return kill !== undefined;
     });
     if (outcome === 'waiting')
       assert.equal(node.journal, undefined, 'only an untouched node may wait forever');
     if (outcome !== 'done') {
       node.faults.clear();
-      node.pass(250 + retryAfterMs);
+      node.advance(250 + retryAfterMs);
       assert.equal(
         roll(node, outcome === 'waiting' ? plan : toRetryPlan(plan)),
         'done',
@@ -144,7 +144,7 @@ test('a node is not done while its process reads another file, whatever the mani
 
 test('a rollback keeps a file that an operator has repaired', () => {
   const node = new ModelNode();
-  node.note({
+  node.writeJournal({
     ...LEGACY_JOURNAL,
     phase: 'back',
     attempt: 'first',
@@ -181,7 +181,7 @@ test('work that 0.4.0 left on a node is finished, reported or retried', () => {
     [{ ...stuck, target: 'an earlier source' }, PLAN, /^done$/u],
   ] as const) {
     const node = new ModelNode();
-    node.note(journal);
+    node.writeJournal(journal);
     assert.match(roll(node, plan), expected);
   }
 });

@@ -81,14 +81,14 @@ export function findSecretOwner(
 /** The history of a Secret that another program keeps overwriting. Times are in epoch milliseconds. */
 export type SecretContention = {
   /** The most recent times that we had to restore the Secret. */
-  fights: readonly number[];
+  restoreTimes: readonly number[];
   /** The Secret is left alone until this time. */
   backOffUntilMs: number;
   /** How many times we have backed off. Each backoff is longer than the last. */
   rounds: number;
 };
 
-export const NO_CONTENTION: SecretContention = { fights: [], backOffUntilMs: 0, rounds: 0 };
+export const NO_CONTENTION: SecretContention = { restoreTimes: [], backOffUntilMs: 0, rounds: 0 };
 
 const WINDOW_MS = 10 * 60_000;
 const CONTESTED_RESTORES = 3;
@@ -106,11 +106,14 @@ export function isContested(contention: SecretContention, nowMs: number): boolea
  * Records that we restored a target after someone else changed it. Three restores in ten minutes mark it as contested.
  */
 export function recordRestore(contention: SecretContention, nowMs: number): SecretContention {
-  const lastRestoreMs = contention.fights.at(-1) ?? 0;
+  const lastRestoreMs = contention.restoreTimes.at(-1) ?? 0;
   const rounds =
     nowMs - Math.max(lastRestoreMs, contention.backOffUntilMs) > BACK_OFF_RESET_MS ? 0 : contention.rounds;
-  const restoreTimes = [...contention.fights.filter((atMs) => Math.abs(nowMs - atMs) < WINDOW_MS), nowMs];
-  if (restoreTimes.length < CONTESTED_RESTORES) return { fights: restoreTimes, backOffUntilMs: 0, rounds };
+  const restoreTimes = [
+    ...contention.restoreTimes.filter((atMs) => Math.abs(nowMs - atMs) < WINDOW_MS),
+    nowMs,
+  ];
+  if (restoreTimes.length < CONTESTED_RESTORES) return { restoreTimes, backOffUntilMs: 0, rounds };
   const pauseMs = computeBackoffMs(rounds + 1, { firstMs: WINDOW_MS, maxMs: MAX_BACK_OFF_MS });
-  return { fights: [], backOffUntilMs: nowMs + pauseMs, rounds: rounds + 1 };
+  return { restoreTimes: [], backOffUntilMs: nowMs + pauseMs, rounds: rounds + 1 };
 }

@@ -40,10 +40,10 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
     createIfMissing: true,
     data: { 'tls.crt': 'Yw==', 'tls.key': 'aw==' },
     selection: { targets: Object.keys(types), terminating: [], absent: [] },
-    rivalIn: () => undefined,
+    findOtherOwner: () => undefined,
     targets: {
       get: (namespace) => views.get(namespace),
-      note: (secret) => void views.set(secret.metadata.namespace as string, toTargetView(secret)),
+      recordWrite: (secret) => void views.set(secret.metadata.namespace as string, toTargetView(secret)),
     },
   };
   const setRefusal = (next: ColonnadeError | undefined) => {
@@ -120,7 +120,7 @@ test('protects the existing certificate of a new target, but not that of a known
   await sync.run({ ...job, selection: { ...job.selection, targets: ['known'] } });
   const leaf = { fingerprint: 'f', hosts: ['wiki.test'], isSelfSigned: false, notAfterMs: 0 };
   for (const [namespace, view] of views) views.set(namespace, { ...view, hash: 'other', leaf });
-  const guarded: SyncJob = { ...job, whyKeep: ({ hosts }) => `drops ${hosts}` };
+  const guarded: SyncJob = { ...job, findKeepReason: ({ hosts }) => `drops ${hosts}` };
   assert.deepEqual(sync.plan(guarded).changes, [{ namespace: 'known', does: 'update' }]);
   const { written, failures } = await sync.run(guarded);
   assert.deepEqual(written, [{ namespace: 'known', outcome: 'updated' }]);

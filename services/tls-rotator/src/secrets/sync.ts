@@ -52,12 +52,12 @@ export type SyncJob = {
   data: TargetData;
   selection: NamespaceSelection;
   /** Returns the older IngressTLS that manages this target, if any. Such a target is left alone. */
-  rivalIn: (namespace: string) => string | undefined;
+  findOtherOwner: (namespace: string) => string | undefined;
   /** Returns the reason, if any, that the source must not replace this certificate in a new target. */
-  whyKeep?: ((currentLeaf: LeafCertificate) => string | undefined) | undefined;
+  findKeepReason?: ((currentLeaf: LeafCertificate) => string | undefined) | undefined;
   /** The `retry` annotation. Changing it clears the backoff of failed and contested targets. */
   retry?: string | undefined;
-  targets: { get(namespace: string): TargetView | undefined; note(secret: KubeSecret): void };
+  targets: { get(namespace: string): TargetView | undefined; recordWrite(secret: KubeSecret): void };
 };
 
 const MAX_REPORTED_FAILURES = 20;
@@ -65,11 +65,11 @@ const MAX_REPORTED_FAILURES = 20;
 /** The state kept for one target between passes of an IngressTLS. */
 type TargetState = {
   /** Conflicts over changes to the Secret are tracked separately from conflicts over its deletion. */
-  contests: { changed: SecretContention; deleted: SecretContention };
-  written: string | undefined;
+  contention: { changed: SecretContention; deleted: SecretContention };
+  writtenHash: string | undefined;
   failure: FailedWrite | undefined;
   /** A `ca.crt` that never fit the certificate has another purpose, such as checking clients. */
-  hasCaFit?: boolean;
+  hasCaMatched?: boolean;
 };
 
 /** A failed write. It is not retried before `retryAtMs` unless the source or the Secret changes. */
@@ -77,7 +77,7 @@ type FailedWrite = {
   reason: string;
   tries: number;
   retryAtMs: number;
-  wanted: string;
+  desiredHash: string;
   version: string | undefined;
 };
 
@@ -142,10 +142,10 @@ function createTally(job: SyncJob) {
   };
 }
 
-function listNonTlsTargets({ selection, targets, rivalIn }: SyncJob): SyncResult['otherType'] {
+function listNonTlsTargets({ selection, targets, findOtherOwner }: SyncJob): SyncResult['otherType'] {
   const getType = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
   return selection.targets
-    .filter((namespace) => getType(namespace) !== TLS_TYPE && rivalIn(namespace) === undefined)
+    .filter((namespace) => getType(namespace) !== TLS_TYPE && findOtherOwner(namespace) === undefined)
     .map((namespace) => ({ namespace, type: getType(namespace) }));
 }
 
@@ -165,25 +165,29 @@ function findKeepReason(
   state: TargetState | undefined,
   existing: TargetView | undefined,
 ): string | undefined {
-  return state?.written === undefined && existing?.leaf !== undefined
-    ? job.whyKeep?.(existing.leaf)
+  return state?.writtenHash === undefined && existing?.leaf !== undefined
+    ? job.findKeepReason?.(existing.leaf)
     : undefined;
 }
 
 /** Whether a target needs no write, or must not be written right now. If so, it is added to the tally. */
 function tallyIfSkipped(
   job: SyncJob,
-  target: { namespace: string; wanted: string; mine: TargetState | undefined; tally: Tally },
+  target: { namespace: string; desiredHash: string; state: TargetState | undefined; tally: Tally },
 ): boolean {
-  const { namespace, wanted: desiredHash, mine: state, tally } = target;
+  const { namespace, desiredHash, state, tally } = target;
   const existing = job.targets.get(namespace);
-  const contention = state?.contests[existing === undefined ? 'deleted' : 'changed'];
+  const contention = state?.contention[existing === undefined ? 'deleted' : 'changed'];
   const failure = state?.failure;
   const keepReason = existing?.hash === desiredHash ? undefined : findKeepReason(job, state, existing);
   if (keepReason !== undefined) tally.unconfirmed(namespace, keepReason);
   else if (existing?.hash === desiredHash) tally.count('unchanged');
   // A new source is written even if the target is contested.
-  else if (contention !== undefined && state?.written === desiredHash && isContested(contention, Date.now()))
+  else if (
+    contention !== undefined &&
+    state?.writtenHash === desiredHash &&
+    isContested(contention, Date.now())
+  )
     tally.contested(namespace, contention.backOffUntilMs);
   else if (failure !== undefined && isBackingOff(failure, desiredHash, existing))
     tally.failed(namespace, failure);
@@ -192,7 +196,7 @@ function tallyIfSkipped(
 }
 
 function isBackingOff(failure: FailedWrite, desiredHash: string, existing: TargetView | undefined): boolean {
-  const isSame = failure.wanted === desiredHash && failure.version === existing?.resourceVersion;
+  const isSame = failure.desiredHash === desiredHash && failure.version === existing?.resourceVersion;
   // A longer wait than any back-off means that the date was set back.
   return isSame && Date.now() < failure.retryAtMs && failure.retryAtMs - Date.now() <= RETRY_BACKOFF.maxMs;
 }
@@ -208,10 +212,9 @@ function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undef
   };
   for (const namespace of job.selection.targets) {
     const existing = job.targets.get(namespace);
-    const otherOwner = job.rivalIn(namespace);
+    const otherOwner = job.findOtherOwner(namespace);
     if (otherOwner !== undefined) tally.conflict(namespace, otherOwner);
-    else if (tallyIfSkipped(job, { namespace, wanted: desiredHash, mine: states?.get(namespace), tally }))
-      continue;
+    else if (tallyIfSkipped(job, { namespace, desiredHash, state: states?.get(namespace), tally })) continue;
     else if (existing?.immutable)
       tally.failed(namespace, {
         reason: describeImmutableSecret(namespace, job.secretName),
@@ -242,23 +245,23 @@ export type SecretSync = {
 
 /** Copies the source's fields to every target of an IngressTLS, a few at a time. */
 export function createSecretSync(client: KubeClient, telemetry: SyncTelemetry, writers: number): SecretSync {
-  const statesByOwner = new Map<string, { retry: SyncJob['retry']; memory: Map<string, TargetState> }>();
+  const statesByOwner = new Map<string, { retry: SyncJob['retry']; states: Map<string, TargetState> }>();
   const findStates = ({ owner, retry }: SyncJob) => {
     const entry = statesByOwner.get(owner);
-    return entry?.retry === retry ? entry?.memory : undefined;
+    return entry?.retry === retry ? entry?.states : undefined;
   };
   return {
     forget: (owner) => void statesByOwner.delete(owner),
     plan: (job) => planSync(job, findStates(job)),
     async run(job) {
       const states = findStates(job) ?? new Map<string, TargetState>();
-      statesByOwner.set(job.owner, { retry: job.retry, memory: states });
+      statesByOwner.set(job.owner, { retry: job.retry, states });
       const tally = createTally(job);
       const desiredHash = hashTargetData(job.data);
       const queue = job.selection.targets.values();
       const runWorker = async () => {
         for (const namespace of queue) {
-          const target = findDueTarget(job, { namespace, wanted: desiredHash, memory: states, tally });
+          const target = findDueTarget(job, { namespace, desiredHash, states, tally });
           if (target !== undefined) await syncTarget(client, job, telemetry, target);
         }
       };
@@ -271,39 +274,34 @@ export function createSecretSync(client: KubeClient, telemetry: SyncTelemetry, w
         for (const namespace of states.keys()) if (!targets.has(namespace)) states.delete(namespace);
       }
       const isOutdated = (namespace: string) =>
-        states.get(namespace)?.hasCaFit && job.targets.get(namespace)?.caFits === false;
+        states.get(namespace)?.hasCaMatched && job.targets.get(namespace)?.isCaMatching === false;
       return { ...result, outdatedCa: job.selection.targets.filter(isOutdated) };
     },
   };
 }
 
-type DueTarget = { namespace: string; wanted: string; mine: TargetState; tally: Tally };
+type DueTarget = { namespace: string; desiredHash: string; state: TargetState; tally: Tally };
 
 /** Returns the target if it needs a write now. Otherwise, adds it to the tally. */
 function findDueTarget(
   job: SyncJob,
-  {
-    namespace,
-    wanted: desiredHash,
-    memory: states,
-    tally,
-  }: Omit<DueTarget, 'mine'> & { memory: Map<string, TargetState> },
+  { namespace, desiredHash, states, tally }: Omit<DueTarget, 'state'> & { states: Map<string, TargetState> },
 ): DueTarget | undefined {
-  const otherOwner = job.rivalIn(namespace);
+  const otherOwner = job.findOtherOwner(namespace);
   if (otherOwner !== undefined) return void tally.conflict(namespace, otherOwner);
   let state = states.get(namespace);
   if (state === undefined) {
     state = {
-      contests: { changed: NO_CONTENTION, deleted: NO_CONTENTION },
-      written: undefined,
+      contention: { changed: NO_CONTENTION, deleted: NO_CONTENTION },
+      writtenHash: undefined,
       failure: undefined,
     };
     states.set(namespace, state);
   }
   const existing = job.targets.get(namespace);
-  if (existing?.hash === desiredHash) state.written = desiredHash;
-  if (existing?.caFits) state.hasCaFit = true;
-  const target = { namespace, wanted: desiredHash, mine: state, tally };
+  if (existing?.hash === desiredHash) state.writtenHash = desiredHash;
+  if (existing?.isCaMatching) state.hasCaMatched = true;
+  const target = { namespace, desiredHash, state, tally };
   return tallyIfSkipped(job, target) ? undefined : target;
 }
 
@@ -313,26 +311,26 @@ async function syncTarget(
   telemetry: SyncTelemetry,
   target: DueTarget,
 ): Promise<void> {
-  const { namespace, wanted: desiredHash, mine: state, tally } = target;
+  const { namespace, desiredHash, state, tally } = target;
   const { secretName, createIfMissing, data, owner } = job;
   const existing = job.targets.get(namespace);
   const result = await writeTarget(client, {
     namespace,
     secretName,
     data,
-    seen: existing,
+    existing,
     createIfMissing,
     owner,
-    whyKeep: (view) => findKeepReason(job, state, view),
+    findKeepReason: (view) => findKeepReason(job, state, view),
   });
   if (result.outcome === 'failed') {
-    const tries = (state.failure?.wanted === desiredHash ? state.failure.tries : 0) + 1;
+    const tries = (state.failure?.desiredHash === desiredHash ? state.failure.tries : 0) + 1;
     const retryAtMs = Date.now() + computeBackoffMs(tries, RETRY_BACKOFF);
     state.failure = {
       reason: result.reason,
       tries,
       retryAtMs,
-      wanted: desiredHash,
+      desiredHash,
       version: existing?.resourceVersion,
     };
     tally.failed(namespace, state.failure);
@@ -342,20 +340,20 @@ async function syncTarget(
   tally.add(namespace, result);
   if (result.outcome === 'missing') telemetry.targetMissing({ namespace, secretName });
   if (result.outcome !== 'updated' && result.outcome !== 'created') return;
-  job.targets.note(result.secret);
+  job.targets.recordWrite(result.secret);
   telemetry.targetWritten({ namespace, secretName, outcome: result.outcome });
   // The Secret had our content and the source is unchanged, so another program changed it.
-  if (state.written === desiredHash) {
+  if (state.writtenHash === desiredHash) {
     // A deletion also counts as a change. But even while we are backing off from changes, we still recreate a deleted
     // Secret.
     for (const kind of existing === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
-      if (isContested(state.contests[kind], Date.now())) continue;
-      const contention = recordRestore(state.contests[kind], Date.now());
-      state.contests[kind] = contention;
+      if (isContested(state.contention[kind], Date.now())) continue;
+      const contention = recordRestore(state.contention[kind], Date.now());
+      state.contention[kind] = contention;
       const { backOffUntilMs } = contention;
       if (isContested(contention, Date.now()))
         telemetry.targetContested({ namespace, secretName, untilMs: backOffUntilMs });
     }
   }
-  state.written = desiredHash;
+  state.writtenHash = desiredHash;
 }

@@ -20,7 +20,7 @@ export type TargetView = {
   /** Undefined if `tls.crt` does not contain a certificate. */
   leaf?: LeafCertificate | undefined;
   /** Whether the Secret's own `ca.crt` trusts its `tls.crt`. Undefined if it has no `ca.crt`. */
-  caFits?: boolean | undefined;
+  isCaMatching?: boolean | undefined;
   immutable: boolean;
   /** The Secret's type, such as `kubernetes.io/tls`, which can never change. */
   type: string;
@@ -43,14 +43,14 @@ function parseLeafCached(crt: string): LeafCertificate | undefined {
   return cachedLeaf.leaf;
 }
 
-let cachedMatch = { crt: '', ca: '', fits: false };
+let cachedMatch = { crt: '', ca: '', isMatch: false };
 
 function isCaMatching(crt: string, ca: string): boolean | undefined {
   if (ca === '') return undefined;
   const decodeBase64 = (base64: string) => Buffer.from(base64, 'base64').toString();
   if (cachedMatch.crt !== crt || cachedMatch.ca !== ca)
-    cachedMatch = { crt, ca, fits: isTrustedBy(decodeBase64(crt), decodeBase64(ca)) };
-  return cachedMatch.fits;
+    cachedMatch = { crt, ca, isMatch: isTrustedBy(decodeBase64(crt), decodeBase64(ca)) };
+  return cachedMatch.isMatch;
 }
 
 export function toTargetView(secret: KubeSecret): TargetView {
@@ -60,7 +60,7 @@ export function toTargetView(secret: KubeSecret): TargetView {
     resourceVersion: metadata.resourceVersion,
     hash: hashTargetData({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
     leaf: parseLeafCached(data?.['tls.crt'] ?? ''),
-    caFits: isCaMatching(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
+    isCaMatching: isCaMatching(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
     immutable: immutable === true,
     type: type ?? 'Opaque',
     createdFor: metadata.annotations?.[CREATED_FOR_ANNOTATION],
@@ -85,12 +85,12 @@ type WriteJob = {
   secretName: string;
   data: TargetData;
   /** The last known state of the Secret, or undefined if it does not exist. */
-  seen: TargetView | undefined;
+  existing: TargetView | undefined;
   createIfMissing: boolean;
   /** The UID of the IngressTLS. */
   owner: string;
   /** Returns the reason, if any, that the existing Secret must not be overwritten. */
-  whyKeep?(existing: TargetView | undefined): string | undefined;
+  findKeepReason?(existing: TargetView | undefined): string | undefined;
 };
 
 export type WriteResult =
@@ -108,12 +108,12 @@ const MAX_ATTEMPTS = 4;
  */
 export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
   const desiredHash = hashTargetData(job.data);
-  let { seen: existing } = job;
+  let { existing } = job;
   for (let tries = 1; ; tries += 1) {
     if (existing?.hash === desiredHash) return { outcome: 'unchanged' };
     if (existing?.immutable)
       return { outcome: 'failed', reason: describeImmutableSecret(job.namespace, job.secretName) };
-    const keepReason = job.whyKeep?.(existing);
+    const keepReason = job.findKeepReason?.(existing);
     if (keepReason !== undefined) return { outcome: 'failed', reason: keepReason };
     if (existing === undefined && !job.createIfMissing) return { outcome: 'missing' };
     try {
@@ -176,9 +176,9 @@ export async function deleteOwnedSecret(
   {
     namespace,
     secretName,
-    seen: existing,
+    existing,
     owner,
-  }: { namespace: string; secretName: string; seen: TargetView; owner: string },
+  }: { namespace: string; secretName: string; existing: TargetView; owner: string },
 ): Promise<boolean> {
   if (existing.createdFor !== owner) return false;
   const preconditions = { uid: existing.uid, resourceVersion: existing.resourceVersion };

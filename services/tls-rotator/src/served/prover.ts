@@ -10,12 +10,12 @@ export type HostChecker = Disposable & {
   /**
    * Returns the last result for this source and spec, and the delay until the next check. Starts a check if one is due.
    */
-  latest(ingress: IngressTls, check: HostCheck): { served: ServedStatus | undefined; againMs: number };
+  poll(ingress: IngressTls, check: HostCheck): { served: ServedStatus | undefined; requeueMs: number };
   forget(uid: string): void;
 };
 
 type CheckState = {
-  sign: string;
+  signature: string;
   served?: ServedStatus;
   dueAtMs: number;
   tries: number;
@@ -52,14 +52,14 @@ export function createHostChecker(
   };
   return {
     forget,
-    latest(ingress, check) {
+    poll(ingress, check) {
       const { uid, name } = ingress.metadata;
       const signature = `${check.expected} ${getRetryKey(ingress)}`;
-      if (states.get(uid)?.sign !== signature) forget(uid);
-      const state = states.get(uid) ?? { sign: signature, dueAtMs: 0, tries: 0, stop: new AbortController() };
+      if (states.get(uid)?.signature !== signature) forget(uid);
+      const state = states.get(uid) ?? { signature, dueAtMs: 0, tries: 0, stop: new AbortController() };
       states.set(uid, state);
       if (state.dueAtMs <= performance.now()) void run(name, check, state);
-      return { served: state.served, againMs: Math.min(state.dueAtMs - performance.now(), intervalMs) };
+      return { served: state.served, requeueMs: Math.min(state.dueAtMs - performance.now(), intervalMs) };
     },
     [Symbol.dispose]() {
       for (const uid of states.keys()) forget(uid);

@@ -67,7 +67,7 @@ export async function connectSsh(target: SshTarget): Promise<SshConnection> {
     algorithms: { serverHostKey },
     hostVerifier: (key: Buffer) => {
       const verdict = checkHostKey(knownHosts, { host, port, key });
-      if (!verdict.ok) refusal = createHostKeyError(endpoint, verdict.why);
+      if (!verdict.ok) refusal = createHostKeyError(endpoint, verdict.reason);
       return verdict.ok;
     },
   };
@@ -83,7 +83,7 @@ export async function connectSsh(target: SshTarget): Promise<SshConnection> {
   return {
     isOpen: () => isOpen,
     refusesForwarding: () => isProhibited,
-    run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, where: endpoint }),
+    run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, endpoint }),
     forward: (address, targetPort) =>
       forward(client, address, targetPort).catch((error: Error) => {
         isProhibited = (error.cause as { reason?: number } | undefined)?.reason === PROHIBITED;
@@ -124,11 +124,11 @@ function toSshError(cause: Error & { level?: string }, endpoint: string, user: s
   });
 }
 
-type CommandOptions = { command: string; input: string; timeoutMs: number; where: string };
+type CommandOptions = { command: string; input: string; timeoutMs: number; endpoint: string };
 
 function runCommand(
   client: Client,
-  { command, input, timeoutMs, where: endpoint }: CommandOptions,
+  { command, input, timeoutMs, endpoint }: CommandOptions,
 ): Promise<SshResult> {
   const { promise, resolve, reject } = Promise.withResolvers<SshResult>();
   const onConnectionLost = () =>
@@ -143,8 +143,8 @@ function runCommand(
   const start = (channel: ClientChannel) => {
     const stdout = createOutputCollector();
     const stderr = createOutputCollector();
-    channel.on('data', stdout.keep);
-    channel.stderr.on('data', stderr.keep);
+    channel.on('data', stdout.append);
+    channel.stderr.on('data', stderr.append);
     // With no exit code, the command was cut off or killed, so its outcome is unknown.
     channel.on('close', (code?: number | null) =>
       typeof code === 'number'

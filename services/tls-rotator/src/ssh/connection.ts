@@ -38,7 +38,7 @@ export function createOutputCollector() {
   const chunks: Buffer[] = [];
   let bytes = 0;
   return {
-    keep(chunk: Buffer) {
+    append(chunk: Buffer) {
       if (bytes < MAX_OUTPUT_BYTES) chunks.push(chunk);
       bytes += chunk.length;
     },

@@ -36,7 +36,7 @@ describe('known_hosts', () => {
   const getKeyBlob = (name: string) => Buffer.from(keys[name]?.split(' ')[1] ?? '', 'base64');
   const check = (text: string, host: string, key: string, port = 22) => {
     const verdict = checkHostKey(parseKnownHosts(text), { host, port, key: getKeyBlob(key) });
-    return verdict.ok ? 'ok' : verdict.why;
+    return verdict.ok ? 'ok' : verdict.reason;
   };
 
   test('is matched as ssh-keygen -F matches it', () => {

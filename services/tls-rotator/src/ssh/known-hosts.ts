@@ -16,7 +16,7 @@ export type KnownHost = {
 type HostKeyVerdict =
   | { ok: true }
   /** `changed` means that the host has pinned keys, but not this one. `new` means that it has none. */
-  | { ok: false; why: 'revoked' | 'changed' | 'new' };
+  | { ok: false; reason: 'revoked' | 'changed' | 'new' };
 
 const DEFAULT_PORT = 22;
 const MARKERS: Readonly<Record<string, KnownHost['marker']>> = {
@@ -139,19 +139,19 @@ export function checkHostKey(
   { host, port, key }: { host: string; port: number; key: Buffer },
 ): HostKeyVerdict {
   const verdict = checkUnderName(knownHosts, toKnownHostsName(host, port), key);
-  if (verdict.ok || verdict.why !== 'new' || port === DEFAULT_PORT) return verdict;
+  if (verdict.ok || verdict.reason !== 'new' || port === DEFAULT_PORT) return verdict;
   const portlessVerdict = checkUnderName(knownHosts, toKnownHostsName(host, DEFAULT_PORT), key);
-  return portlessVerdict.ok || portlessVerdict.why === 'revoked' ? portlessVerdict : verdict;
+  return portlessVerdict.ok || portlessVerdict.reason === 'revoked' ? portlessVerdict : verdict;
 }
 
 function checkUnderName(knownHosts: readonly KnownHost[], name: string, key: Buffer): HostKeyVerdict {
   const lines = knownHosts.filter((line) => matchesHost(line.hosts, name));
   const isSameKey = (line: KnownHost) => line.key.equals(key);
   if (lines.some((line) => line.marker === 'revoked' && isSameKey(line)))
-    return { ok: false, why: 'revoked' };
+    return { ok: false, reason: 'revoked' };
   const pinned = lines.filter((line) => line.marker === 'none');
   if (pinned.some(isSameKey)) return { ok: true };
-  return { ok: false, why: pinned.length > 0 ? 'changed' : 'new' };
+  return { ok: false, reason: pinned.length > 0 ? 'changed' : 'new' };
 }
 
 /** Whether a host is trusted only through a `@cert-authority` line. */

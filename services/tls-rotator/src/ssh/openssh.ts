@@ -73,8 +73,8 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
         runChild(startViaMaster([host, command]), {
           input,
           timeoutMs,
-          where: endpoint,
-          giveUp: () => master.kill(),
+          endpoint,
+          onTimeout: () => master.kill(),
         }),
       async forward(address, targetPort) {
         const child = startViaMaster(['-W', joinHostPort(address, targetPort), host]);
@@ -124,7 +124,7 @@ async function waitForLogin(
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const stderr = createOutputCollector();
-  master.stderr.on('data', stderr.keep);
+  master.stderr.on('data', stderr.append);
   master.stdout.once('data', () => resolve());
   master.on('close', () => reject(classifyLoginFailure(stderr.text(), endpoint, user)));
   master.on('error', (cause) => reject(createMissingSshError(host, cause)));
@@ -164,20 +164,20 @@ function classifyLoginFailure(stderr: string, endpoint: string, user: string): C
   return new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: ${firstLine}`);
 }
 
-type RunOptions = { input: string; timeoutMs: number; where: string; giveUp: () => void };
+type RunOptions = { input: string; timeoutMs: number; endpoint: string; onTimeout: () => void };
 
 async function runChild(
   child: ChildProcessWithoutNullStreams,
-  { input, timeoutMs, where: endpoint, giveUp }: RunOptions,
+  { input, timeoutMs, endpoint, onTimeout }: RunOptions,
 ): Promise<SshResult> {
   const [stdout, stderr] = [createOutputCollector(), createOutputCollector()];
-  child.stdout.on('data', stdout.keep);
-  child.stderr.on('data', stderr.keep);
+  child.stdout.on('data', stdout.append);
+  child.stderr.on('data', stderr.append);
   let hasTimedOut = false;
   const timer = setTimeout(() => {
     hasTimedOut = true;
     child.kill();
-    giveUp();
+    onTimeout();
   }, timeoutMs);
   child.stdin.end(input);
   const { promise, resolve } = Promise.withResolvers<number | null>();

@@ -21,7 +21,7 @@ export type PillarCompiler = {
   /** @throws ColonnadeError `value_invalid` */
   compile(minion: FleetMinion): { pillar: ValueObject; marked: string[]; collections: string[] };
   /** The paths of the secrets that got a stand-in although their shape is unknown. */
-  guessed: { wholes: ReadonlySet<string>; fields: ReadonlySet<string> };
+  guessedPaths: { wholePillars: ReadonlySet<string>; fields: ReadonlySet<string> };
 };
 
 export function createPillarCompiler(
@@ -29,7 +29,7 @@ export function createPillarCompiler(
   envs: readonly string[],
   getTestValue: TestValueLookup,
 ): PillarCompiler {
-  const guessedPaths = { wholes: new Set<string>(), fields: new Set<string>() };
+  const guessedPaths = { wholePillars: new Set<string>(), fields: new Set<string>() };
   const cache = new Map<FilePillar, StoredPillar>();
 
   function getStoredPillar(facts: MinionFacts, pillar: FilePillar): StoredPillar {
@@ -38,12 +38,15 @@ export function createPillarCompiler(
     return stored;
   }
 
-  function compile({ master, id, named, grains }: FleetMinion) {
+  function compile({ master, id, explicitCollections, grains }: FleetMinion) {
     const candidate = { master, id, facts: grains && rules.length > 0 ? buildInventory(grains) : undefined };
     const ruleCollections = rules
       .filter(({ rule }) => matchesRule(rule, candidate))
       .map((collection) => collection.id);
-    const collections = [...limitRuleMemberships(named, ruleCollections), ...named];
+    const collections = [
+      ...limitRuleMemberships(explicitCollections, ruleCollections),
+      ...explicitCollections,
+    ];
     const facts = buildMinionFacts(master, id);
     const { keys, build } = mergeMinion({ master, id, collections }, envs, tree, (scope) =>
       (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar)),
@@ -53,8 +56,8 @@ export function createPillarCompiler(
       for (const layer of (key.layers as readonly StoredPillar[]).filter(({ isSecret }) => isSecret)) {
         const { plaintext } = layer;
         plaintexts.set(layer, plaintext === undefined ? fakeWholeSecret(layer, key, keys) : plaintext);
-        if (plaintext === undefined) guessedPaths.wholes.add(formatReference(key.name));
-        for (const path of layer.guessed) guessedPaths.fields.add(path);
+        if (plaintext === undefined) guessedPaths.wholePillars.add(formatReference(key.name));
+        for (const path of layer.guessedPaths) guessedPaths.fields.add(path);
       }
     }
     const inventory =
@@ -62,5 +65,5 @@ export function createPillarCompiler(
     return build(plaintexts, getInventoryGrains(inventory));
   }
 
-  return { compile, guessed: guessedPaths };
+  return { compile, guessedPaths };
 }

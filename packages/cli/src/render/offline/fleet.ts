@@ -7,11 +7,11 @@ import { formatNameList, formatSuggestion } from '../failures.ts';
 import type { FileEstate } from './estate.ts';
 import type { GrainsByMinion } from './grains.ts';
 
-/** `named` holds the explicit memberships, in order. */
+/** `explicitCollections` holds the explicit memberships, in order. */
 export type FleetMinion = {
   master: string;
   id: string;
-  named: readonly string[];
+  explicitCollections: readonly string[];
   grains: ValueObject | undefined;
 };
 
@@ -22,8 +22,8 @@ export type FleetSelection = {
   env: readonly string[];
 };
 
-/** `gaps` describes what the files couldn't tell us, one sentence each. */
-export type Fleet = { master: string; minions: FleetMinion[]; gaps: string[] };
+/** `warnings` describes what the files couldn't tell us, one sentence each. */
+export type Fleet = { master: string; minions: FleetMinion[]; warnings: string[] };
 
 /** Used if the files name no master, and no pillar depends on which one it is. */
 const DEFAULT_MASTER = 'salt';
@@ -99,13 +99,15 @@ export function chooseFleet(
   const minions = ids.sort(compareCodePoints).map((id) => ({
     master,
     id,
-    named: [...new Set([...(minionsWithFiles.get(id)?.collections ?? []), ...selection.collection])],
+    explicitCollections: [
+      ...new Set([...(minionsWithFiles.get(id)?.collections ?? []), ...selection.collection]),
+    ],
     grains: grains?.get(id),
   }));
   return {
     master,
     minions,
-    gaps: [...warnings, ...listRuleWarnings(estate, minions), ...listEnvWarnings(estate, selection.env)],
+    warnings: [...warnings, ...listRuleWarnings(estate, minions), ...listEnvWarnings(estate, selection.env)],
   };
 }
 

@@ -52,14 +52,17 @@ export async function renderOffline(
   const fleet = chooseFleet(estate, grains, options);
   const getTestValue =
     options.secrets === undefined ? () => undefined : await readTestValues(options.secrets, estate.pillars);
-  for (const warning of fleet.gaps) out.note(`warning: ${warning}`);
+  for (const warning of fleet.warnings) out.note(`warning: ${warning}`);
 
   const compiler = createPillarCompiler(estate, options.env, getTestValue);
   const count = await writePillarTree(options.out, compileAll(fleet, compiler, options, out.note), {
     signal,
     note: out.note,
   });
-  const [wholePillars, fields] = [[...compiler.guessed.wholes].sort(), [...compiler.guessed.fields].sort()];
+  const [wholePillars, fields] = [
+    [...compiler.guessedPaths.wholePillars].sort(),
+    [...compiler.guessedPaths.fields].sort(),
+  ];
   if (wholePillars.length + fields.length > 0)
     out.note(
       "The files don't show the shape of these secrets. If a stand-in doesn't fit, set its path with --secrets:",
@@ -69,7 +72,7 @@ export async function renderOffline(
   const result = {
     out: options.out,
     minions: BigInt(count),
-    warnings: fleet.gaps,
+    warnings: fleet.warnings,
     unknown_shapes: [...wholePillars, ...fields],
   };
   await (json
@@ -92,7 +95,7 @@ function* compileAll(
   {
     using progress = createProgress();
     for (const [index, minion] of minions.entries()) {
-      progress.say(`rendering minion ${index + 1} of ${minions.length}`);
+      progress.update(`rendering minion ${index + 1} of ${minions.length}`);
       const { id, grains } = minion;
       try {
         const { collections, ...compiled } = compile(minion);

@@ -24,7 +24,7 @@ export type StoredPillar = PillarRecord & {
   /** Undefined for a whole secret without a test value, whose stand-in depends on the minion's other pillars. */
   plaintext: Value | undefined;
   /** The paths of the secret fields that are strings only because their real type is unknown. */
-  guessed: string[];
+  guessedPaths: string[];
   /** True if it has a recipe with `per: minion`, and so can't be reused for another minion. */
   isPerMinion: boolean;
 };
@@ -53,7 +53,7 @@ export function toStoredPillar(
     updatedAtMs: 0,
     tick: 0,
     plaintext: undefined,
-    guessed: [],
+    guessedPaths: [],
     isPerMinion: false,
   };
   const plain = hidden ? undefined : outlineToValue(form);
@@ -101,7 +101,7 @@ export function toStoredPillar(
     if (tag === '!generate') return generate(foundMarker);
     if (tag !== '!secret' && tag !== '!sealed') return marker;
     const field = getTestValue(name, path);
-    if (field === undefined) stored.guessed.push(formatReference(name, path));
+    if (field === undefined) stored.guessedPaths.push(formatReference(name, path));
     // A secret in a list has an ID, which keeps its stand-in the same when the list is reordered.
     const id = tag === '!sealed' ? (getMarkerContent(marker) as string) : undefined;
     return seal(path, field === undefined ? fakePassword(id ?? getSeed(path)) : field, id);

@@ -74,8 +74,10 @@ export function Activity() {
       <div class="stream">
         <div class="feed">
           {hasFilters && <Filters {...filter} />}
-          <Await loaded={loaded} what="the activity">
-            {(entries) => <EntriesByDay entries={entries} more={loaded.more} isFiltered={isFiltered} />}
+          <Await loaded={loaded} subject="the activity">
+            {(entries) => (
+              <EntriesByDay entries={entries} loadMore={loaded.loadMore} isFiltered={isFiltered} />
+            )}
           </Await>
         </div>
         <UpdatesButton text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
@@ -168,11 +170,11 @@ function Filters(filter: EntryFilter) {
 
 function EntriesByDay({
   entries,
-  more,
+  loadMore,
   isFiltered,
 }: {
   entries: ActivityEntry[];
-  more?: () => void;
+  loadMore?: () => void;
   isFiltered: boolean;
 }) {
   const entriesWithValues = new Set(entries.filter(({ pid }) => pid).slice(0, MAX_ENTRIES_WITH_VALUES));
@@ -191,11 +193,11 @@ function EntriesByDay({
       {entries.length === 0 && (
         <p class="none">
           Nothing{' '}
-          {more ? 'found so far' : isFiltered ? 'matches. Try fewer filters' : 'has happened here yet'}.
+          {loadMore ? 'found so far' : isFiltered ? 'matches. Try fewer filters' : 'has happened here yet'}.
         </p>
       )}
-      {more && (
-        <Button class="older" onClick={more}>
+      {loadMore && (
+        <Button class="older" onClick={loadMore}>
           Look further back
         </Button>
       )}

@@ -75,7 +75,7 @@ function buildWarningEntries(
   cursor: string | undefined,
 ): ActivityEntry[] {
   const buildRow = (id: string, message: string, object: string): ActivityEntry[] => [
-    { id, at, kind: 'failed', user: 'audit-sink', deed: `${message}. Run`, object, details: {} },
+    { id, at, kind: 'failed', user: 'audit-sink', action: `${message}. Run`, object, details: {} },
   ];
   const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
   return [
@@ -126,7 +126,7 @@ async function readDeleted(name: string | undefined, signal?: AbortSignal): Prom
     .sort((a, b) => b.clock - a.clock)
     .map(({ by, at, ...pillar }) => ({
       ...fromPillar({ ...pillar, updated_by: by, updated_at: at }),
-      deed: 'deleted',
+      action: 'deleted',
       pid: undefined,
     }));
   return { items, next_cursor: null };
@@ -152,7 +152,7 @@ async function readPillars(
       .sort((a, b) => b.clock - a.clock)
       .map((pillar) => ({
         ...fromPillar(pillar),
-        mayBeEmergency: emergencies.some((proposal) =>
+        mightBeEmergency: emergencies.some((proposal) =>
           proposalAffects(proposal, pillar.pillarenv, pillar.name),
         ),
       })),
@@ -192,7 +192,7 @@ function fromPillar(pillar: PillarWrite): ActivityEntry {
     at,
     kind: 'change',
     user,
-    deed: getLastWriteVerb(pillar),
+    action: getLastWriteVerb(pillar),
     clock,
     object: name,
     link,
@@ -236,7 +236,7 @@ function describeEnrollment({ resource, notes }: AuditEntry): Partial<ActivityEn
   const [kind, name] = notes?.summary.split(' ') ?? [];
   if (resource !== 'identity/enrol' || name === undefined) return {};
   const link = kind === 'service' ? linkToView('events', name) : linkToView('masters');
-  return { deed: `enrolled for ${kind}`, object: name, rest: '', link };
+  return { action: `enrolled for ${kind}`, object: name, rest: '', link };
 }
 
 function getResourceLink(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
@@ -270,7 +270,7 @@ function fromHookRun({
     at,
     kind,
     user: 'hook-runner',
-    deed: `${verb} the hooks of`,
+    action: `${verb} the hooks of`,
     object: event,
     place: subject,
     details,
@@ -290,5 +290,5 @@ function fromGeneration({
       ? `failed to generate policies${failed_count > 0 ? ` for ${formatCount(failed_count, 'minion')}` : ''}`
       : `generated policies for ${formatCount(updated_count, 'minion')}`;
   const details = { Generation: id, Reason: reason };
-  return { id, at: id, kind, user: 'hook-runner', deed: action, object: '', generation: id, details };
+  return { id, at: id, kind, user: 'hook-runner', action, object: '', generation: id, details };
 }

@@ -22,9 +22,9 @@ const SAME_REQUEST_MS = 5000;
 export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValues: boolean }) {
   const { at, kind, user, link, rest, details, outcome } = entry;
   const [isOpen, setOpen] = useState(false);
-  const needsHistory = entry.isMove === true || entry.mayBeEmergency === true;
+  const needsHistory = entry.isMove === true || entry.mightBeEmergency === true;
   const { version, before } = useVersion(entry, hasValues || isOpen || needsHistory);
-  const { deed, object, where } = describeEntry(entry, withScopeName(version), withScopeName(before));
+  const { action, object, where } = describeEntry(entry, withScopeName(version), withScopeName(before));
   const reason = entry.reason || version?.reason;
   const auditedEmergency = outcome?.result === 'emergency' ? outcome.proposal : undefined;
   const emergency = entry.clock === undefined ? auditedEmergency : version?.emergency;
@@ -42,7 +42,7 @@ export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValue
             </a>{' '}
           </>
         )}
-        <b>{user}</b> {deed}
+        <b>{user}</b> {action}
         {object && ' '}
         {link ? (
           <a class="mono" href={link}>

@@ -10,7 +10,7 @@ export type ActivityEntry = {
   cluster?: string;
   /** Set if the entry is a generation. */
   generation?: string;
-  deed: string;
+  action: string;
   object: string;
   link?: string;
   place?: string;
@@ -26,7 +26,7 @@ export type ActivityEntry = {
   /** Set if the audit log records a move or a rename. Older records don't say where the pillar went. */
   isMove?: boolean;
   /** Set if a recent emergency wrote to this pillar. Only the history knows whether it wrote this version. */
-  mayBeEmergency?: boolean;
+  mightBeEmergency?: boolean;
   outcome?: AuditEntry['outcome'];
   details: Record<string, string>;
 };

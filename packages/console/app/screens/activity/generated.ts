@@ -21,19 +21,19 @@ export function groupGeneratedEntries(
 ): ActivityEntry[] {
   const recipes = new Map(pillars.flatMap(listPerMinionRecipes));
   const groups = Map.groupBy(entries, (entry) =>
-    isGeneratedName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.deed]) : entry,
+    isGeneratedName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.action]) : entry,
   );
   return [...groups.values()].flatMap((group) => {
     const [newest] = group;
     if (newest === undefined || group.length === 1) return group;
-    const { id, at, kind, user, deed, object: name } = newest;
-    const verb = deed === 'created' ? 'generated' : deed;
+    const { id, at, kind, user, action, object: name } = newest;
+    const verb = action === 'created' ? 'generated' : action;
     const recipe = recipes.get(name) ?? {
       object: name,
       link: linkTo(['activity'], { show: 'pillars', name }),
     };
     const summary = `${verb} ${formatCount(group.length, 'per-minion value')} of`;
-    return [{ id, at, kind, user, deed: summary, ...recipe, details: { 'Stored as': name } }];
+    return [{ id, at, kind, user, action: summary, ...recipe, details: { 'Stored as': name } }];
   });
 }
 

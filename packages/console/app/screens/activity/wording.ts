@@ -4,7 +4,7 @@ import { getVersionVerb } from '@colonnade/value/changes';
 import { MASK } from '../../lib/values.ts';
 
 type EntryWording = {
-  deed: string;
+  action: string;
   object: string;
   place?: string;
   where?: string;
@@ -24,14 +24,14 @@ export function describeEntry(
   entry: EntryWording,
   version?: VersionWithScope,
   before?: VersionWithScope,
-): { deed: string; object: string; where: string } {
+): { action: string; object: string; where: string } {
   const isFromPillar = entry.clock !== undefined;
-  const action = version && isFromPillar ? getVersionVerb(version, before) : entry.deed;
+  const action = version && isFromPillar ? getVersionVerb(version, before) : entry.action;
   if (version?.op === 'move' && before && (isFromPillar || entry.isMove))
-    return { deed: action, ...describeMove(before, version) };
+    return { action, ...describeMove(before, version) };
   // An older audit record does not say which minion or environment a pillar belongs to, but the version does.
   const { place } = version ?? entry;
-  return { deed: action, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
+  return { action, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
 }
 
 /** Replaces the IDs of secret fields, so that every secret in the feed looks the same. */

@@ -80,7 +80,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
             to={getPathFromRoot(tree, parent)}
           />
         )}
-        {isMoved && <ReferenceCheck trial={dryRun} />}
+        {isMoved && <ReferenceCheck dryRun={dryRun} />}
       </ConfirmForm>
     </Modal>
   );

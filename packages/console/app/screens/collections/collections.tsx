@@ -56,12 +56,12 @@ export function Collections({ id }: { id: string | undefined }) {
             </Button>
           )}
         </header>
-        <Await loaded={loaded} what="the collections">
+        <Await loaded={loaded} subject="the collections">
           {() =>
             rows.length > 0 && (
               <List
                 label="Collections"
-                onPhone="oneLine"
+                phoneRowHeight="oneLine"
                 rows={rows}
                 onOpen={open}
                 selection={{ index, set: open }}
@@ -84,7 +84,7 @@ export function Collections({ id }: { id: string | undefined }) {
       {tree && isCreating && (
         <CreateCollection
           tree={tree}
-          below={selectedRow?.collection?.id}
+          initialParent={selectedRow?.collection?.id}
           onClose={() => setCreating(false)}
         />
       )}
@@ -106,7 +106,7 @@ function BranchLine({ collection, depth, count }: CollectionRow & { count?: numb
 function MissingCollection({ id }: { id: string | undefined }) {
   if (id === undefined) {
     const coversSome = hasCollectionPermission('estate:read') || listRoleCollections().length > 0;
-    if (!coversSome) return <AccessDenied what="collections" />;
+    if (!coversSome) return <AccessDenied subject="collections" />;
     return (
       <EmptyState title="Your role does not cover any existing collection">
         <p>{describeRoles()}.</p>
@@ -121,7 +121,7 @@ function MissingCollection({ id }: { id: string | undefined }) {
     );
   }
   return (
-    <AccessDenied what={formatName(id)}>
+    <AccessDenied subject={formatName(id)}>
       <p class="faint">The collection may also have been deleted.</p>
     </AccessDenied>
   );

@@ -22,10 +22,10 @@ function canCreateAtTopLevel(tree: CollectionsById): boolean {
   return [undefined, ...missing].some((id) => hasCollectionPermission('collection:write', id));
 }
 
-type Props = { tree: CollectionsById; below: string | undefined; onClose: () => void };
+type Props = { tree: CollectionsById; initialParent: string | undefined; onClose: () => void };
 
-/** Creates a collection and opens it. `below` is the initially selected parent. */
-export function CreateCollection({ tree, below, onClose }: Props) {
+/** Creates a collection and opens it. `initialParent` is the initially selected parent. */
+export function CreateCollection({ tree, initialParent, onClose }: Props) {
   const parents = useMemo(
     () => [...(canCreateAtTopLevel(tree) ? [null] : []), ...listAllowedParents(tree)],
     [tree],
@@ -33,7 +33,7 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   const [idInput, setIdInput] = useState('');
   const [name, setName] = useState('');
   const [parent, setParent] = useState(
-    parents.find((candidate) => candidate === below) ?? parents[0] ?? null,
+    parents.find((candidate) => candidate === initialParent) ?? parents[0] ?? null,
   );
   const id = idInput.trim();
   const problem = (id && findIdProblem(tree, id, parent)) || findNameProblem(name);

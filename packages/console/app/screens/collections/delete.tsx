@@ -14,7 +14,7 @@ const MAX_NAMES_SHOWN = 5;
 
 type Props = { tree: CollectionsById; collection: Collection; onClose: () => void };
 /** Something that keeps a collection from being deleted. */
-type DeletionBlocker = { what: string; names: string[]; remedy: string };
+type DeletionBlocker = { label: string; names: string[]; remedy: string };
 
 /** Deletes a collection, or explains what prevents that. The user's role must cover minions. */
 export function DeleteCollection({ tree, collection, onClose }: Props) {
@@ -38,9 +38,9 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
         </ConfirmForm>
       ) : (
         <Notice title={`${formatName(id)} cannot be deleted yet`} onClose={onClose}>
-          {blockers?.map(({ what, names, remedy }) => (
-            <p key={what} class="alarm" role="alert">
-              <b>It still has {what}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(formatName).join(', ')}
+          {blockers?.map(({ label, names, remedy }) => (
+            <p key={label} class="alarm" role="alert">
+              <b>It still has {label}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(formatName).join(', ')}
               {names.length > MAX_NAMES_SHOWN && ' and more'}. {remedy}
             </p>
           ))}
@@ -65,18 +65,18 @@ async function findBlockers(
   const hasRule = tree.get(id)?.rule !== undefined;
   const blockers: DeletionBlocker[] = [
     {
-      what: 'collections below it',
+      label: 'collections below it',
       names: toIds([...tree.values()].filter(({ parent_id }) => parent_id === id)),
       remedy: 'Move or delete them first.',
     },
     {
-      what: 'members',
+      label: 'members',
       names: toIds(members.items),
       remedy: hasRule ? 'Remove them and the membership rule first.' : 'Remove them first.',
     },
-    { what: 'pillars', names: pillars.map(({ name }) => name), remedy: 'Move or delete them first.' },
+    { label: 'pillars', names: pillars.map(({ name }) => name), remedy: 'Move or delete them first.' },
     {
-      what: 'a protection',
+      label: 'a protection',
       names: toIds(protections.filter(({ collection }) => collection === id)),
       remedy: 'An admin must delete it first.',
     },

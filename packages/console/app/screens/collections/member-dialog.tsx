@@ -30,20 +30,20 @@ const LABELS = {
 };
 
 export type MemberAction = keyof typeof LABELS;
-type Props = { collection: string; deed: MemberAction; onClose: () => void };
+type Props = { collection: string; action: MemberAction; onClose: () => void };
 
 /** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
-export function ChangeMember({ collection, deed, onClose }: Props) {
-  const labels = LABELS[deed];
+export function ChangeMember({ collection, action, onClose }: Props) {
+  const labels = LABELS[action];
   const [text, setText] = useState('');
   const [picked, setPicked] = useState<Minion>();
-  const matches = useMatches(text.trim(), deed === 'remove' ? collection : undefined);
+  const matches = useMatches(text.trim(), action === 'remove' ? collection : undefined);
   // After a conflict, this reloads to show the other user's version.
   const current = useLoad((signal) => picked && readMinion(picked, signal), [picked]);
   const minion = current.isStale ? undefined : current.data;
-  const problem = minion && findProblem(minion, collection, deed);
+  const problem = minion && findProblem(minion, collection, action);
   const others = minion?.collections.filter((id) => id !== collection) ?? [];
-  const collections = deed === 'add' ? [...others, collection] : others;
+  const collections = action === 'add' ? [...others, collection] : others;
   const isPossible = minion !== undefined && problem === undefined;
   const preview = useMembershipPreview(
     isPossible ? { master: minion.master, id: minion.id, collections } : undefined,
@@ -74,7 +74,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
       >
         <Picker
           label="Minion"
-          opensAtOnce
+          isInitiallyOpen
           text={text}
           onText={(input) => choose(undefined, input)}
           options={matches.isStale ? undefined : matches.data}
@@ -88,7 +88,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
             <b>{formatName(minion.id)}</b> on {minion.master} {problem ?? describeNewMemberships(collections)}
           </p>
         )}
-        {isPossible && <MembershipPreviewList outlook={preview} />}
+        {isPossible && <MembershipPreviewList preview={preview} />}
       </ConfirmForm>
     </Modal>
   );

@@ -32,7 +32,7 @@ export function Members({ collection }: { collection: string | undefined }) {
         <p class="none">Your role does not cover minions, so they are not listed.</p>
       )}
       {collection && action && (
-        <ChangeMember collection={collection} deed={action} onClose={() => setAction(undefined)} />
+        <ChangeMember collection={collection} action={action} onClose={() => setAction(undefined)} />
       )}
     </section>
   );

@@ -52,7 +52,7 @@ export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: s
         <NewPillarButton pillarenv={pillarenv} />
       </header>
       {!coversAll && <p class="partial">Your role does not cover all pillars here. {describeRoles()}.</p>}
-      <Await loaded={loaded} what="the pillars">
+      <Await loaded={loaded} subject="the pillars">
         {() =>
           plain.length > 0 ? (
             <PillarList label="Pillars" pillars={plain} />

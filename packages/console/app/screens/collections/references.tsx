@@ -16,10 +16,10 @@ const SAMPLE_SIZE = 10;
 const MAX_PATHS_SHOWN = 5;
 
 type PreviewRequest = NonNullable<OperationRequest<'POST /explain/preview'>['body']>;
-/** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
+/** `checked` out of `total` minions were merged. `broken` lists those that would get no pillar. */
 type DryRunResult = {
   total: number;
-  tried: number;
+  checked: number;
   broken: { minion: string; paths: string[] }[];
   warnings: string[];
 };
@@ -112,11 +112,11 @@ async function previewSample(
     }))
     .filter(({ paths }) => paths.length > 0);
   const warnings = [...new Set(merges.flatMap((merge) => merge.warnings ?? []))];
-  return { total, tried: merges.length, broken, warnings };
+  return { total, checked: merges.length, broken, warnings };
 }
 
 /** Warns about minions that would get no pillar, and says how many were checked. */
-export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: LoadState<DryRunResult> }) {
+export function ReferenceCheck({ dryRun: { data, error, isStale } }: { dryRun: LoadState<DryRunResult> }) {
   if (!canReadEstate())
     return (
       <p class="faint">Your role does not let you check whether this breaks a reference for its minions.</p>
@@ -124,7 +124,7 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
   if (isStale) return <p class="faint">Checking references…</p>;
   if (error) return <p class="alarm">Could not check references: {error.message}.</p>;
   if (data === undefined) return null;
-  const { total, tried, broken, warnings } = data;
+  const { total, checked, broken, warnings } = data;
   const paths = [...new Set(broken.flatMap((failure) => failure.paths))];
   return (
     <>
@@ -139,12 +139,12 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
       {warnings.map((warning) => (
         <p key={warning}>Warning: {warning}</p>
       ))}
-      {tried < total ? (
+      {checked < total ? (
         <p class="faint">
-          References were checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.
+          References were checked for only {formatNumber(checked)} of {formatCount(total, 'minion')}.
         </p>
       ) : (
-        tried > 0 && broken.length === 0 && <p class="faint">No references would break.</p>
+        checked > 0 && broken.length === 0 && <p class="faint">No references would break.</p>
       )}
     </>
   );

@@ -82,7 +82,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
             preview.data && <Matches {...preview.data} />
           )}
         </div>
-        {matches && <ReferenceCheck trial={dryRun} />}
+        {matches && <ReferenceCheck dryRun={dryRun} />}
       </ConfirmForm>
     </Modal>
   );
@@ -91,21 +91,21 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
 function Matches({ matching, joining, leaving }: RulePreview) {
   return (
     <>
-      <MinionSummary words="The rule matches" {...matching} />
-      {joining.count > 0 && <MinionSummary class="is" words="Saving adds" {...joining} />}
-      {leaving.count > 0 && <MinionSummary class="was" words="Saving removes" {...leaving} />}
+      <MinionSummary label="The rule matches" {...matching} />
+      {joining.count > 0 && <MinionSummary class="is" label="Saving adds" {...joining} />}
+      {leaving.count > 0 && <MinionSummary class="was" label="Saving removes" {...leaving} />}
       {joining.count + leaving.count === 0 && <p>No minion would join or leave.</p>}
     </>
   );
 }
 
-type MinionSummaryProps = RulePreview['matching'] & { words: string; class?: string };
+type MinionSummaryProps = RulePreview['matching'] & { label: string; class?: string };
 
-function MinionSummary({ words, count, minions, ...rest }: MinionSummaryProps) {
+function MinionSummary({ label, count, minions, ...rest }: MinionSummaryProps) {
   return (
     <p {...rest}>
       <b>
-        {words} {formatCount(count, 'minion')}
+        {label} {formatCount(count, 'minion')}
         {count > 0 ? ': ' : '.'}
       </b>
       {minions.slice(0, MAX_MINIONS_SHOWN).map(formatName).join(', ')}

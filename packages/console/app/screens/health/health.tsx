@@ -21,7 +21,7 @@ export function describeHealth(report: HealthReport | undefined): string | undef
 /** The Health view: summary figures, current problems, and a timeline of the last day and the next 90 days. */
 export function Health({ report }: { report: LoadState<HealthReport> }) {
   return (
-    <Await loaded={report} what="the health report">
+    <Await loaded={report} subject="the health report">
       {(data) => <Report report={data} />}
     </Await>
   );

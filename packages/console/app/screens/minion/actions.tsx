@@ -42,11 +42,11 @@ export function Actions({
     if (isSaved) setQuery({ at: undefined });
     focusOn('.why');
   };
-  if (activeRestore !== undefined) return <RestoreForm reversal={activeRestore} onClose={close} />;
+  if (activeRestore !== undefined) return <RestoreForm request={activeRestore} onClose={close} />;
   if (!hasPermission('pillar:write')) return null;
   return (
     <div class="row actions">
-      {restoreRequest && hasPermissionOn('pillar:write', restoreRequest.seen) && (
+      {restoreRequest && hasPermissionOn('pillar:write', restoreRequest.current) && (
         <Button class="main" onClick={startRestore}>
           {formatRestoreLabel(restoreRequest)}
         </Button>
@@ -70,10 +70,8 @@ function planUndo(
   if (!pid || current === undefined || current.op === 'move') return undefined;
   const inherited = isMerged ? undefined : layers.find((layer) => layer.pid !== pid);
   if (current.op === 'create' || desired?.op === 'delete')
-    return change && inherited && { pid, seen: current, wanted: undefined, inherited };
-  return desired && canRestore(current, desired)
-    ? { pid, seen: current, wanted: desired, inherited }
-    : undefined;
+    return change && inherited && { pid, current, desired: undefined, inherited };
+  return desired && canRestore(current, desired) ? { pid, current, desired, inherited } : undefined;
 }
 
 function planRestoreToPast(
@@ -83,12 +81,12 @@ function planRestoreToPast(
   const [current] = versions;
   const desired = versions.find(({ clock }) => clock === winner?.version);
   return tone && winner?.pid && current && desired && canRestore(current, desired)
-    ? { pid: winner.pid, seen: current, wanted: desired }
+    ? { pid: winner.pid, current, desired }
     : undefined;
 }
 
-function formatRestoreLabel({ wanted, inherited }: RestoreRequest): string {
-  const holder = wanted ?? inherited ?? {};
+function formatRestoreLabel({ desired, inherited }: RestoreRequest): string {
+  const holder = desired ?? inherited ?? {};
   const text = formatShortValue(holder);
-  return `Put back ${holder.is_secret || text.length > MAX_LABEL_CHARS ? `the ${wanted ? 'earlier' : 'inherited'} value` : text}`;
+  return `Put back ${holder.is_secret || text.length > MAX_LABEL_CHARS ? `the ${desired ? 'earlier' : 'inherited'} value` : text}`;
 }

@@ -17,7 +17,7 @@ import { ActionError } from '../../parts/states.tsx';
 import { showProposedToast, showToast } from '../../parts/toast.tsx';
 
 /** The drafts that a minion's screen previews as if they were saved. */
-export type PreviewedDrafts = { minion: MinionId; all: readonly PendingChange[] };
+export type PreviewedDrafts = { minion: MinionId; changes: readonly PendingChange[] };
 
 export function useDrafts(minion: MinionId): PreviewedDrafts {
   // Typing in another draft must not reload the preview.
@@ -26,7 +26,7 @@ export function useDrafts(minion: MinionId): PreviewedDrafts {
       listPreviewedChanges(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value]),
     ),
   );
-  return useMemo(() => ({ minion, all: listPreviewedChanges(minion) }), [previewKey.value]);
+  return useMemo(() => ({ minion, changes: listPreviewedChanges(minion) }), [previewKey.value]);
 }
 
 function listPreviewedChanges({ master, minion_id }: MinionId): PendingChange[] {
@@ -64,7 +64,7 @@ export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
       discardChange(change);
     };
     try {
-      await writeEach(drafts.all.map((change) => () => saveOne(change)));
+      await writeEach(drafts.changes.map((change) => () => saveOne(change)));
     } finally {
       // Report the writes that succeeded, even if a later one failed.
       if (ids.length > 0) showProposedToast(ids, undos.length);
@@ -75,14 +75,14 @@ export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   return (
     <div class="tray">
       <i class="draft" />
-      <b>{formatCount(drafts.all.length, 'change')} not saved</b>
-      <span class="faint">{drafts.all.map(({ pillar }) => describeDraft(pillar)).join(', ')}</span>
+      <b>{formatCount(drafts.changes.length, 'change')} not saved</b>
+      <span class="faint">{drafts.changes.map(({ pillar }) => describeDraft(pillar)).join(', ')}</span>
       <div class="row">
         {field}
         <Button class="main" disabled={reason === undefined} onClick={() => run(saveAll)}>
           Save all
         </Button>
-        <Button onClick={() => drafts.all.forEach(discardChange)}>Discard</Button>
+        <Button onClick={() => drafts.changes.forEach(discardChange)}>Discard</Button>
       </div>
       <ActionError error={error} />
       {proposed.map(({ id, change }) => (

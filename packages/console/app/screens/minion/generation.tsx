@@ -14,8 +14,8 @@ const POLL_INTERVAL_MS = 3000;
  * so this polls while any pillars are waiting.
  */
 export function useGeneration(current: ExplainResponse | undefined) {
-  const [polled, setPolled] = useState<{ of: ExplainResponse; generation: Generation }>();
-  const generation = (polled?.of === current ? polled : current)?.generation;
+  const [polled, setPolled] = useState<{ source: ExplainResponse; generation: Generation }>();
+  const generation = (polled?.source === current ? polled : current)?.generation;
   const waiting = useMemo(
     () => new Set(generation && 'waiting' in generation ? generation.waiting : []),
     [generation],
@@ -25,7 +25,10 @@ export function useGeneration(current: ExplainResponse | undefined) {
     async (signal) => {
       if (current === undefined || !isPending) return;
       const query = { master: current.master, minion_id: current.minion_id, values: 'omit' } as const;
-      setPolled({ of: current, generation: (await callApi('GET /explain', { query, signal })).generation });
+      setPolled({
+        source: current,
+        generation: (await callApi('GET /explain', { query, signal })).generation,
+      });
     },
     [isPending],
     isPending ? POLL_INTERVAL_MS : undefined,

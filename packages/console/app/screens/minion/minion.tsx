@@ -20,32 +20,32 @@ import { KeyTable } from './table.tsx';
 import { useMinion } from './use-minion.ts';
 import { ExplainPanel } from './why.tsx';
 
-const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
-  { label: 'All', has: () => true },
-  { id: 'overridden', label: 'Overridden', has: ({ layers }) => layers.length > 1 },
-  { id: 'secrets', label: 'Secrets', has: ({ shown }) => shown?.is_secret === true },
-  { id: 'own', label: 'Its own', has: ({ layers }) => layers[0]?.tgt_type === 'minion' },
-  { id: 'waiting', label: 'Waiting', has: ({ isWaiting }) => isWaiting === true },
+const VIEWS: { id?: string; label: string; matches: (row: KeyRow) => boolean }[] = [
+  { label: 'All', matches: () => true },
+  { id: 'overridden', label: 'Overridden', matches: ({ layers }) => layers.length > 1 },
+  { id: 'secrets', label: 'Secrets', matches: ({ shown }) => shown?.is_secret === true },
+  { id: 'own', label: 'Its own', matches: ({ layers }) => layers[0]?.tgt_type === 'minion' },
+  { id: 'waiting', label: 'Waiting', matches: ({ isWaiting }) => isWaiting === true },
 ];
 
 /** Shows each of a minion's pillars, with its value and the scopes that it overrides. */
 export function Minion({ master, id }: { master: string; id: string }) {
   const drafts = useDrafts({ master, minion_id: id });
-  const minion = useMinion(master, id, drafts.all);
-  const { rows, now, changes, span, policies, generation } = minion;
+  const minion = useMinion(master, id, drafts.changes);
+  const { rows, current, changes, span, policies, generation } = minion;
   const watched = [
     `minion:${master}/${id}`,
     'collections',
-    ...(now?.scopes ?? []).map((scope) => `scope:${scope}`),
+    ...(current?.scopes ?? []).map((scope) => `scope:${scope}`),
   ];
-  const isOutdated = now !== undefined && !rows.isStale && hasChanged(watched, now.clock);
+  const isOutdated = current !== undefined && !rows.isStale && hasChanged(watched, current.clock);
   return (
     <div class="page">
-      <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
+      <Title master={master} id={id} current={current} rows={rows.data} policies={policies?.order.length} />
       <BrokenReferences rows={rows.data ?? []} />
       <StateLine master={master} id={id} />
       {generation && <GenerationLine generation={generation} />}
-      <MinionTimeline changes={changes} span={span} isPreview={drafts.all.length > 0} />
+      <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {route.value.query.show === 'policies' && policies ? (
           <Policies {...policies} />
@@ -54,19 +54,19 @@ export function Minion({ master, id }: { master: string; id: string }) {
         )}
         <UpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refresh} />
       </div>
-      {drafts.all.length > 0 && <DraftTray drafts={drafts} />}
+      {drafts.changes.length > 0 && <DraftTray drafts={drafts} />}
     </div>
   );
 }
 
 function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: PreviewedDrafts }) {
-  const { rows, now, span, notice } = minion;
+  const { rows, current, span, notice } = minion;
   const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
     const view = VIEWS.find((candidate) => candidate.id === show);
     return (
       rows.data?.filter(
-        (row) => view?.has(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
+        (row) => view?.matches(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
       ) ?? []
     );
   }, [rows.data, q, show]);
@@ -74,11 +74,11 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
   const selected = isMissing
     ? buildMissingRow(key)
     : (visible.find(({ name }) => name === key) ?? visible[0]);
-  const scopes = useMemo(() => omitEmptyScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
+  const scopes = useMemo(() => omitEmptyScopes(current?.scopes ?? [], rows.data ?? []), [current, rows.data]);
   return (
     <>
       <KeyTable
-        all={rows}
+        allRows={rows}
         rows={visible}
         scopes={scopes}
         selected={selected}
@@ -127,15 +127,15 @@ function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
   );
 }
 
-type TitleProps = { master: string; id: string; now?: MinionPillars; rows?: KeyRow[]; policies?: number };
+type TitleProps = { master: string; id: string; current?: MinionPillars; rows?: KeyRow[]; policies?: number };
 
-function Title({ master, id, now, rows, policies }: TitleProps) {
+function Title({ master, id, current, rows, policies }: TitleProps) {
   const host = getShortHostname(id);
-  const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
+  const memberships = current?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
   // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
   // generation.
-  const countRows = ({ id, has }: (typeof VIEWS)[number]) =>
-    rows?.filter((row) => has(row) && (row.shown !== undefined || id === 'waiting')).length;
+  const countRows = ({ id, matches }: (typeof VIEWS)[number]) =>
+    rows?.filter((row) => matches(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
     <div class="title">
       <h1>
@@ -155,15 +155,15 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
       <div class="tools">
         <FilterInput
           label="Filter pillars"
-          isOff={policies !== undefined && route.value.query.show === 'policies'}
+          isDisabled={policies !== undefined && route.value.query.show === 'policies'}
         />
-        {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
+        {VIEWS.filter((view) => view.id !== 'waiting' || current?.generation).map((view) => (
           <Chip key={view.label} id={view.id} label={view.label} count={countRows(view)} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />
         {route.value.query.at === undefined && (
-          <NewPillarButton pillarenv={minionEnv(id, master)} scopes={now?.scopes} />
+          <NewPillarButton pillarenv={minionEnv(id, master)} scopes={current?.scopes} />
         )}
       </div>
     </div>

@@ -14,7 +14,7 @@ import { getScopeRole, isDefinition, type KeyRow } from './rows.ts';
 
 type Heading = { heading: string; count: number };
 type TableProps = {
-  all: LoadState<KeyRow[]>;
+  allRows: LoadState<KeyRow[]>;
   /** The rows that match the filters. */
   rows: KeyRow[];
   scopes: string[];
@@ -28,7 +28,7 @@ const DEFINITIONS_HEADING = 'Policy definitions';
 const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 
 /** The pillar table, with a row for each pillar and a column for each scope in the order applied. */
-export function KeyTable({ all, rows, scopes, selected, span, notice }: TableProps) {
+export function KeyTable({ allRows, rows, scopes, selected, span, notice }: TableProps) {
   const lines = useMemo(() => withHeadings(rows, span), [rows, span]);
   const select = (row: KeyRow | Heading) => isHeading(row) || selectPillar(row.name);
   const onOpen = (row: KeyRow | Heading, byKeyboard: boolean) => {
@@ -66,7 +66,7 @@ export function KeyTable({ all, rows, scopes, selected, span, notice }: TablePro
         <span>Value</span>
         <span>Last change</span>
       </div>
-      <Await loaded={all} what="this minion">
+      <Await loaded={allRows} subject="this minion">
         {({ length }) =>
           list ?? (length > 0 ? <p class="none">No pillars match this filter.</p> : <NoKeys />)
         }

@@ -48,7 +48,7 @@ export function useMinion(master: string, id: string, drafts: readonly PendingCh
         fetchPillars(minionQuery, [], signal),
         readChanges(minionQuery, span.ms, signal),
       ]);
-      return { now: current, ...history };
+      return { current, ...history };
     },
     [span],
   );
@@ -62,28 +62,30 @@ export function useMinion(master: string, id: string, drafts: readonly PendingCh
     },
     [at, drafts],
   );
-  const { now, changes = [], gap } = currentLoad.data ?? {};
-  const { generation, waiting } = useGeneration(now ?? namesOnly);
+  const { current, changes = [], gap } = currentLoad.data ?? {};
+  const { generation, waiting } = useGeneration(current ?? namesOnly);
   const data = useMemo(() => {
-    if (now === undefined)
+    if (current === undefined)
       return isNow && namesOnly && namesOnly.keys.length > NAMES_FIRST_THRESHOLD
         ? buildCurrentRows(namesOnly, [])
         : undefined;
-    if (isNow) return markWaiting(buildCurrentRows(now, changes), waiting);
+    if (isNow) return markWaiting(buildCurrentRows(current, changes), waiting);
     return (
       comparison.data &&
       buildComparisonRows(
         comparison.data,
-        comparison.data.base ?? now,
+        comparison.data.base ?? current,
         comparison.data.at === undefined ? 'draft' : 'past',
       )
     );
-  }, [now, namesOnly, comparison.data, isNow, waiting]);
+  }, [current, namesOnly, comparison.data, isNow, waiting]);
   const rows: LoadState<KeyRow[]> = { ...(isNow || currentLoad.error ? currentLoad : comparison), data };
   const notice =
-    now?.hasValues === false ? 'The values are too large to list. Select a pillar to see its value.' : gap;
-  const policies = (isNow ? now : comparison.data)?.policies;
-  return { rows, now: now ?? namesOnly, changes, span, notice, policies, generation };
+    current?.hasValues === false
+      ? 'The values are too large to list. Select a pillar to see its value.'
+      : gap;
+  const policies = (isNow ? current : comparison.data)?.policies;
+  return { rows, current: current ?? namesOnly, changes, span, notice, policies, generation };
 }
 
 /**

@@ -74,7 +74,7 @@ export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPa
         </h3>
       )}
       {loaded.error && <p class="faint">Could not load the history: {loaded.error.message}.</p>}
-      <History versions={versions} shown={row.change?.clock ?? row.layers[0]?.version} />
+      <History versions={versions} selectedClock={row.change?.clock ?? row.layers[0]?.version} />
     </section>
   );
 }
@@ -99,7 +99,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[
     return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the current value of a secret can be revealed.
   if (isSecret && winner.pid && tone !== 'past')
-    return <Secret key={winner.version} pid={winner.pid} place={{ pillarenv: winner.pillarenv, name }} />;
+    return <Secret key={winner.version} pid={winner.pid} pillar={{ pillarenv: winner.pillarenv, name }} />;
   const findPillar = (pid: string) => {
     const layer = layers.find((candidate) => candidate.pid === pid);
     return layer && { pillarenv: layer.pillarenv, name };
@@ -111,7 +111,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[
       origins={paths ?? [{ path: [], from: [winner.pillarenv] }]}
       tone={tone}
       minion={`${master}/${id}`}
-      placeOf={at === undefined ? findPillar : undefined}
+      findPillar={at === undefined ? findPillar : undefined}
       linkTarget={(target) => (
         <>
           <a class="mono" href={linkTo(['minions', master, id], { at, key: target.name })}>
@@ -125,11 +125,17 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[
   );
 }
 
-function History({ versions, shown }: { versions: PillarVersionView[]; shown: number | undefined }) {
+function History({
+  versions,
+  selectedClock,
+}: {
+  versions: PillarVersionView[];
+  selectedClock: number | undefined;
+}) {
   return (
     <ol class="history">
       {versions.slice(0, MAX_VERSIONS_SHOWN).map((version, index) => (
-        <li key={version.clock} class={version.clock === shown ? 'shown' : undefined}>
+        <li key={version.clock} class={version.clock === selectedClock ? 'shown' : undefined}>
           <Time at={version.at} />
           <b title={version.by}>{version.by}</b>
           <span class="mono">{summarizeVersion(versions, index)}</span>

@@ -52,7 +52,7 @@ function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void
     >
       <Facts {...inventory} />
       <CollectionOrder ids={collections} onChange={setCollections} />
-      <MembershipPreviewList outlook={preview} />
+      <MembershipPreviewList preview={preview} />
     </ConfirmForm>
   );
 }

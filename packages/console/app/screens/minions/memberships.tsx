@@ -14,7 +14,7 @@ import { CollectionOrder } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './outlook.tsx';
 
 /** The memberships that the user started from, and the ones they want. */
-type Draft = { from: readonly string[]; wanted: readonly string[] };
+type Draft = { original: readonly string[]; desired: readonly string[] };
 
 /** A button for changing a minion's collections, shown only to users with permission. */
 export function Memberships({ master, id }: { master: string; id: string }) {
@@ -53,7 +53,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   // After a conflict, this reloads to show the other user's version.
   const minion = useLoad((signal) => readMinion(opened, signal), []).data ?? opened;
   const { master, id } = minion;
-  const [draft, setDraft] = useState<Draft>({ from: opened.collections, wanted: opened.collections });
+  const [draft, setDraft] = useState<Draft>({ original: opened.collections, desired: opened.collections });
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
   const preview = useMembershipPreview(isChanged ? { master, id, collections } : undefined);
@@ -80,9 +80,9 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
       >
         <CollectionOrder
           ids={collections}
-          onChange={(desired) => setDraft({ from: minion.collections, wanted: desired })}
+          onChange={(desired) => setDraft({ original: minion.collections, desired })}
         />
-        {isChanged && <MembershipPreviewList outlook={preview} />}
+        {isChanged && <MembershipPreviewList preview={preview} />}
         {!isChanged && byRule && <p class="faint">By rule, it is in {byRule}.</p>}
       </ConfirmForm>
     </Modal>
@@ -90,7 +90,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
 }
 
 /** Updates the draft with the memberships that others have added or removed since it was started. */
-function rebase({ from, wanted }: Draft, current: readonly string[]): string[] {
-  const keptIds = wanted.filter((id) => current.includes(id) || !from.includes(id));
-  return [...new Set([...keptIds, ...current.filter((id) => !from.includes(id))])];
+function rebase({ original, desired }: Draft, current: readonly string[]): string[] {
+  const keptIds = desired.filter((id) => current.includes(id) || !original.includes(id));
+  return [...new Set([...keptIds, ...current.filter((id) => !original.includes(id))])];
 }

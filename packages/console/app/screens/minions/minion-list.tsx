@@ -27,21 +27,21 @@ export function MinionList({ collection }: { collection?: string }) {
       }),
     [search, master, collection, state, host],
   );
-  if (loaded.data?.length === 0 && loaded.more === undefined) {
+  if (loaded.data?.length === 0 && loaded.loadMore === undefined) {
     if (search || master || state || host) return <p class="none">No minions match this filter.</p>;
     if (collection) return <p class="none">This collection has no direct members.</p>;
     return <NoMinions />;
   }
   return (
-    <Await loaded={loaded} what="the minions">
+    <Await loaded={loaded} subject="the minions">
       {(minions) => (
         <List
           key={search}
           isPrimary
           label="Minions"
-          onPhone={collection ? 'oneLine' : 'twoLines'}
+          phoneRowHeight={collection ? 'oneLine' : 'twoLines'}
           rows={minions}
-          more={loaded.more}
+          loadMore={loaded.loadMore}
           onOpen={(minion) => navigate(linkTo(['minions', minion.master, minion.id]))}
         >
           {(minion) => <MinionLine minion={minion} collection={collection} />}

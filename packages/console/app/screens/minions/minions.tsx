@@ -23,7 +23,7 @@ export function Minions() {
       <div class="title">
         <h1>Minions</h1>
       </div>
-      <AccessDenied what="minions">
+      <AccessDenied subject="minions">
         <a href={linkTo(['collections'])}>Go to your collections</a>
       </AccessDenied>
     </div>

@@ -66,7 +66,7 @@ async function loadPreview(
 }
 
 /** Lists the pillars that a minion would gain, lose, or get a different value for. */
-export function MembershipPreviewList({ outlook: { data, error, isStale } }: { outlook: MembershipPreview }) {
+export function MembershipPreviewList({ preview: { data, error, isStale } }: { preview: MembershipPreview }) {
   if (!canReadEstate())
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
@@ -88,23 +88,23 @@ export function MembershipPreviewList({ outlook: { data, error, isStale } }: { o
       ))}
       {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
       {groups.map(([group, label]) => (
-        <Group key={group} words={label} changes={data[group]} hasValues={hasValues} />
+        <Group key={group} label={label} changes={data[group]} hasValues={hasValues} />
       ))}
     </section>
   );
 }
 
 function Group({
-  words,
+  label,
   changes,
   hasValues,
 }: {
-  words: string;
+  label: string;
   changes: PillarChange[];
   hasValues: boolean;
 }) {
   const [isExpanded, setExpanded] = useState(false);
-  const title = `${words} ${formatCount(changes.length, 'pillar')}`;
+  const title = `${label} ${formatCount(changes.length, 'pillar')}`;
   const formatPillar = (pillar: MergedPillar) =>
     hasValues ? formatShortValue(pillar) : `from ${formatName(describeScope(pillar.winner.pillarenv).name)}`;
   return (

@@ -22,8 +22,8 @@ export function usePending() {
   );
 }
 
-export function PendingChip({ pending: { data, more } }: { pending: Pending }) {
-  if (data && more) return <Chip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
+export function PendingChip({ pending: { data, loadMore } }: { pending: Pending }) {
+  if (data && loadMore) return <Chip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
   return <Chip id="pending" label="Pending" count={data?.length} />;
 }
 
@@ -39,12 +39,18 @@ export function PendingList({ pending }: { pending: Pending }) {
     chosen && (pending.data?.find((inventory) => isSameMinion(inventory, chosen)) ?? chosen);
   return (
     <>
-      {rows?.length === 0 && pending.more === undefined ? (
+      {rows?.length === 0 && pending.loadMore === undefined ? (
         <NonePending isFiltered={Boolean(q || master)} />
       ) : (
-        <Await loaded={{ ...pending, data: rows }} what="the pending minions">
+        <Await loaded={{ ...pending, data: rows }} subject="the pending minions">
           {(inventories) => (
-            <List isPrimary label="Pending minions" rows={inventories} more={pending.more} onOpen={setChosen}>
+            <List
+              isPrimary
+              label="Pending minions"
+              rows={inventories}
+              loadMore={pending.loadMore}
+              onOpen={setChosen}
+            >
               {(inventory) => <PendingLine {...inventory} />}
             </List>
           )}

@@ -45,7 +45,7 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
           )}
         </div>
         <CollectionOrder ids={collections} onChange={setCollections} />
-        {debouncedId && <MembershipPreviewList outlook={preview} />}
+        {debouncedId && <MembershipPreviewList preview={preview} />}
       </ConfirmForm>
     </Modal>
   );

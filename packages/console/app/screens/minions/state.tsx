@@ -7,20 +7,20 @@ import { formatAgo, formatDateTime } from '../../lib/format.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 
-const STATES: Record<MinionStateName, { label: string; says: string }> = {
-  current: { label: 'Current', says: 'It has its current pillar.' },
-  behind: { label: 'Behind', says: 'Its pillar has changed since it last got it.' },
-  failed: { label: 'Failed', says: 'Its last request failed, so it got no pillar.' },
-  rejected: { label: 'Rejected', says: 'Its latest policies were vetoed or did not compile.' },
-  unknown: { label: 'Unknown', says: 'Whether it has its current pillar is unknown.' },
+const STATES: Record<MinionStateName, { label: string; description: string }> = {
+  current: { label: 'Current', description: 'It has its current pillar.' },
+  behind: { label: 'Behind', description: 'Its pillar has changed since it last got it.' },
+  failed: { label: 'Failed', description: 'Its last request failed, so it got no pillar.' },
+  rejected: { label: 'Rejected', description: 'Its latest policies were vetoed or did not compile.' },
+  unknown: { label: 'Unknown', description: 'Whether it has its current pillar is unknown.' },
 };
 
 /** Filters the list by state, and by what became of the host. */
 export function StateFilters() {
   return (
     <>
-      <FilterSelect name="state" label="State" all="All states" choices={STATES} />
-      <FilterSelect name="host" label="Host" all="All hosts" choices={HOST_FILTERS} />
+      <FilterSelect name="state" label="State" allLabel="All states" choices={STATES} />
+      <FilterSelect name="host" label="Host" allLabel="All hosts" choices={HOST_FILTERS} />
     </>
   );
 }
@@ -28,18 +28,18 @@ export function StateFilters() {
 type FilterSelectProps = {
   name: string;
   label: string;
-  all: string;
+  allLabel: string;
   choices: Record<string, { label: string }>;
 };
 
-function FilterSelect({ name, label, all, choices }: FilterSelectProps) {
+function FilterSelect({ name, label, allLabel, choices }: FilterSelectProps) {
   return (
     <select
       aria-label={label}
       value={route.value.query[name] ?? ''}
       onChange={({ currentTarget }) => setQuery({ [name]: currentTarget.value })}
     >
-      <option value="">{all}</option>
+      <option value="">{allLabel}</option>
       {Object.entries(choices).map(([value, choice]) => (
         <option key={value} value={value}>
           {choice.label}
@@ -92,7 +92,7 @@ export function StateLine({ master, id }: { master: string; id: string }) {
       <b>
         {lastRequestAt === undefined && state === 'unknown'
           ? 'It has not asked for its pillar yet.'
-          : STATES[state]?.says}
+          : STATES[state]?.description}
       </b>{' '}
       {error && `Cause: ${error.message.replace(/\.$/u, '')}. `}
       {lastRequestAt &&

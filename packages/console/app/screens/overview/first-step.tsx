@@ -13,10 +13,10 @@ export function FirstStep({ report }: { report: HealthReport | undefined }) {
         <h2>Get started</h2>
         <p>
           {hasPermission('master:write')
-            ? PARTS.masters.add?.how
+            ? PARTS.masters.setup?.instructions
             : 'Ask an admin to register a Salt master with this command.'}
         </p>
-        <code class="command">{PARTS.masters.add?.command}</code>
+        <code class="command">{PARTS.masters.setup?.command}</code>
         <p>
           Its minions appear when they first ask for their pillar. Meanwhile, you can{' '}
           <a href={linkTo(['collections'])}>create a pillar</a>,{' '}

@@ -30,7 +30,7 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
     ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) }
     : undefined;
   const expirations = useExpirations(health);
-  const otherCount = actions.data?.others ?? 0;
+  const otherCount = actions.data?.otherCount ?? 0;
   const roleCollections = listRoleCollections();
   return (
     <div class="page flowing">
@@ -51,7 +51,7 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
         <Card
           title="Waiting for you"
           link={linkTo(['proposals'])}
-          loaded={{ ...actions, data: actions.data?.own }}
+          loaded={{ ...actions, data: actions.data?.userActions }}
           empty={`Nothing is waiting for you.${otherCount > 0 ? ` Other people have ${formatCount(otherCount, 'proposal')} to act on.` : ''}`}
         >
           {({ text, link, note }) => (
@@ -115,19 +115,21 @@ function describeNoProblems(report: HealthReport | undefined): string {
   return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
 }
 
-async function readPendingActions(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
+async function readPendingActions(
+  signal: AbortSignal,
+): Promise<{ userActions: PendingAction[]; otherCount: number }> {
   const [proposals, pending] = await Promise.all([
     readProposalActions(signal),
     readPendingMinionActions(signal),
   ]);
   const actions = proposals
-    .filter(({ turn }) => turn !== undefined)
-    .map(({ proposal, turn }) => ({
-      text: `${turn}: ${proposal.reason}`,
+    .filter(({ action }) => action !== undefined)
+    .map(({ proposal, action }) => ({
+      text: `${action}: ${proposal.reason}`,
       link: linkTo(['proposals', proposal.id]),
       note: proposal.author,
     }));
-  return { own: [...pending, ...actions], others: proposals.length - actions.length };
+  return { userActions: [...pending, ...actions], otherCount: proposals.length - actions.length };
 }
 
 async function readPendingMinionActions(signal: AbortSignal): Promise<PendingAction[]> {

@@ -16,35 +16,34 @@ const FORMS = { Rename, Move, Seal, Delete };
 type Task = keyof typeof FORMS | 'Change' | 'restore';
 type ActionsProps = {
   pid: string;
-  now: PillarVersionView;
-  shown: PillarVersionView;
+  current: PillarVersionView;
+  selected: PillarVersionView;
   before: PillarVersionView | undefined;
   /** Shown above the buttons while no form is open. */
   children: ComponentChildren;
 };
 
 /** The actions that the user may take on the pillar being shown. */
-export function Actions({ pid, now, shown, before, children }: ActionsProps) {
+export function Actions({ pid, current, selected, before, children }: ActionsProps) {
   const [task, setTask] = useState<Task>();
-  const desired = shown === now ? before : shown;
+  const desired = selected === current ? before : selected;
   const close = (isSaved?: boolean) => {
     setTask(undefined);
     if (isSaved) setQuery({ version: undefined });
     focusOn('.version');
   };
   if (task === 'Change') return <Editor pid={pid} onClose={close} />;
-  if (task === 'restore')
-    return <RestoreForm reversal={{ pid, seen: now, wanted: desired }} onClose={close} />;
+  if (task === 'restore') return <RestoreForm request={{ pid, current, desired }} onClose={close} />;
   if (task !== undefined) {
     const Form = FORMS[task];
-    return <Form pillar={{ ...now, pid }} onClose={close} />;
+    return <Form pillar={{ ...current, pid }} onClose={close} />;
   }
   return (
     <>
       {children}
-      {hasPermissionOn('pillar:write', now) && (
+      {hasPermissionOn('pillar:write', current) && (
         <div class="row">
-          {(shown === now ? listAvailableTasks(now) : []).map((action) => (
+          {(selected === current ? listAvailableTasks(current) : []).map((action) => (
             <Button
               key={action}
               class={action === 'Change' ? 'main' : undefined}
@@ -53,11 +52,11 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
               {action}
             </Button>
           ))}
-          {desired && canRestore(now, desired) && (now.op !== 'move' || shown !== now) && (
+          {desired && canRestore(current, desired) && (current.op !== 'move' || selected !== current) && (
             <Button onClick={() => setTask('restore')}>
-              {shown !== now
+              {selected !== current
                 ? 'Put back this version'
-                : now.op === 'delete'
+                : current.op === 'delete'
                   ? 'Restore'
                   : 'Put back the previous version'}
             </Button>

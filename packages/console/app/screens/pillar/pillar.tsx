@@ -30,13 +30,14 @@ const OPERATION_LABELS = {
 /** Shows a pillar's versions, what each one changed, and the minions that it reaches. */
 export function Pillar({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
-  const { data: versions = [], more } = loaded;
+  const { data: versions = [], loadMore } = loaded;
   const [current] = versions;
   const { version } = route.value.query;
   const requestedIndex = versions.findIndex(({ clock }) => String(clock) === version);
   // A link may point to a version on a later page, and the diff also needs the version before that.
   useEffect(() => {
-    if (version !== undefined && (requestedIndex === -1 || requestedIndex === versions.length - 1)) more?.();
+    if (version !== undefined && (requestedIndex === -1 || requestedIndex === versions.length - 1))
+      loadMore?.();
   }, [loaded.data, version]);
   const index = Math.max(0, requestedIndex);
   const selected = versions[index];
@@ -56,17 +57,17 @@ export function Pillar({ pid }: { pid: string }) {
         )}
         {current && <Safeguards key={current.pillarenv} pillarenv={current.pillarenv} name={current.name} />}
       </div>
-      <Await loaded={loaded} what="this pillar">
+      <Await loaded={loaded} subject="this pillar">
         {() =>
           current &&
           selected && (
             <div class="trio">
-              <Versions versions={versions} shown={selected} more={more} />
+              <Versions versions={versions} selected={selected} loadMore={loadMore} />
               <VersionDetail
                 key={index}
                 pid={pid}
-                now={current}
-                shown={selected}
+                current={current}
+                selected={selected}
                 before={versions[index + 1]}
               />
               {current.op !== 'delete' && <Reach pid={pid} name={current.name} />}
@@ -80,12 +81,12 @@ export function Pillar({ pid }: { pid: string }) {
 
 function Versions({
   versions,
-  shown,
-  more,
+  selected,
+  loadMore,
 }: {
   versions: PillarVersionView[];
-  shown: PillarVersionView;
-  more?: () => void;
+  selected: PillarVersionView;
+  loadMore?: () => void;
 }) {
   return (
     <section class="versions" aria-label="Versions">
@@ -94,7 +95,7 @@ function Versions({
         <button
           key={version.clock}
           type="button"
-          aria-current={version === shown}
+          aria-current={version === selected}
           onClick={() => setQuery({ version: index === 0 ? undefined : String(version.clock) })}
         >
           <b>{index === 0 ? 'Now' : `${formatCount(index, 'version')} back`}</b>
@@ -105,8 +106,8 @@ function Versions({
           <small class="mono">{summarizeVersion(versions, index)}</small>
         </button>
       ))}
-      {more && (
-        <Button class="is" onClick={more}>
+      {loadMore && (
+        <Button class="is" onClick={loadMore}>
           Show older versions
         </Button>
       )}
@@ -116,45 +117,45 @@ function Versions({
 
 function VersionDetail({
   pid,
-  now,
-  shown,
+  current,
+  selected,
   before,
 }: {
   pid: string;
-  now: PillarVersionView;
-  shown: PillarVersionView;
+  current: PillarVersionView;
+  selected: PillarVersionView;
   before?: PillarVersionView;
 }) {
-  const isInForce = shown === now && now.op !== 'delete';
+  const isInForce = selected === current && current.op !== 'delete';
   return (
     <section class="version" tabIndex={-1}>
       <h2>
-        {shown.by} {OPERATION_LABELS[shown.op]}
-        {shown.emergency && <EmergencyLabel proposal={shown.emergency} />}{' '}
+        {selected.by} {OPERATION_LABELS[selected.op]}
+        {selected.emergency && <EmergencyLabel proposal={selected.emergency} />}{' '}
         <small>
-          {formatDateTime(shown.at)}, {formatAgo(shown.at)}
+          {formatDateTime(selected.at)}, {formatAgo(selected.at)}
         </small>
-        {shown.reason && <q>{shown.reason}</q>}
+        {selected.reason && <q>{selected.reason}</q>}
       </h2>
-      <Actions pid={pid} now={now} shown={shown} before={before}>
-        {before && shown.op === 'move' ? (
+      <Actions pid={pid} current={current} selected={selected} before={before}>
+        {before && selected.op === 'move' ? (
           <p>
             Previously, it was <b class="mono">{formatName(before.name)}</b> in{' '}
             <ScopeLink pillarenv={before.pillarenv} />.
           </p>
         ) : (
-          before && <ValueDiff before={before} after={shown} />
+          before && <ValueDiff before={before} after={selected} />
         )}
       </Actions>
       <h3>{isInForce ? 'Current value' : 'Value of this version'}</h3>
-      {isInForce && isWholeSecret(now) ? (
-        <Secret key={now.clock} pid={pid} place={now} />
+      {isInForce && isWholeSecret(current) ? (
+        <Secret key={current.clock} pid={pid} pillar={current} />
       ) : (
         <ValueView
-          key={shown.clock}
-          holder={shown}
+          key={selected.clock}
+          holder={selected}
           pid={pid}
-          placeOf={isInForce ? () => now : undefined}
+          findPillar={isInForce ? () => current : undefined}
           linkTarget={(target) => <ReferenceTargets {...target} />}
         />
       )}

@@ -48,15 +48,15 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
       )}
       {!canReadEstate() && <p class="faint">Your role does not cover all minions with this pillar.</p>}
       {canReadEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
-      <Await loaded={loaded} what="the minions">
+      <Await loaded={loaded} subject="the minions">
         {(minions) =>
           minions.length > 0 && (
             <List
-              onPhone="oneLine"
+              phoneRowHeight="oneLine"
               isPrimary
               label="Minions"
               rows={minions}
-              more={loaded.more}
+              loadMore={loaded.loadMore}
               onOpen={(minion) => canReadEstate() && navigate(linkToMinion(minion))}
             >
               {(minion) => (

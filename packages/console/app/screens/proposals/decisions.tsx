@@ -90,7 +90,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
         }
       />
       {pendingStep ? (
-        <ConfirmStep step={pendingStep} plan={plan} onTake={runStep} onCancel={cancel} />
+        <ConfirmStep step={pendingStep} plan={plan} onConfirm={runStep} onCancel={cancel} />
       ) : (
         <div class="row">
           {isLastApproval && (
@@ -141,18 +141,18 @@ function lacksOnlyOwnApproval({ needs }: ProposalPlan): boolean {
 type ConfirmStepProps = {
   step: Step;
   plan: ProposalPlan | undefined;
-  onTake: (step: Step, reason: string) => void;
+  onConfirm: (step: Step, reason: string) => void;
   onCancel: () => void;
 };
 
-function ConfirmStep({ step, plan, onTake, onCancel }: ConfirmStepProps) {
+function ConfirmStep({ step, plan, onConfirm, onCancel }: ConfirmStepProps) {
   const isApply = STEPS[step].route === 'apply';
   const affected = plan && !hasUnlistedEffects(plan) ? plan.effects?.affected : undefined;
   return (
     <ConfirmForm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}
       action={isApply && affected !== undefined ? `${step} for ${formatCount(affected, 'minion')}` : step}
-      onConfirm={async (reason) => onTake(step, reason)}
+      onConfirm={async (reason) => onConfirm(step, reason)}
       asksReason={!isApply}
       onCancel={onCancel}
     >

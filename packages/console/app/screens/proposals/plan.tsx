@@ -20,7 +20,7 @@ const LABELS: Readonly<Record<string, string>> = {
 
 /** @param proposal the proposal's ID */
 export function Review({ sections, proposal }: { sections: readonly ReviewSection[]; proposal: string }) {
-  return sections.map(({ id, title, rows, more, isAlarming }) => (
+  return sections.map(({ id, title, rows, omittedCount, isAlarming }) => (
     <section key={id} class={isAlarming ? 'sheet alarming' : 'sheet'} aria-label={LABELS[id] ?? title}>
       <header>
         <h2>{title}</h2>
@@ -37,7 +37,7 @@ export function Review({ sections, proposal }: { sections: readonly ReviewSectio
           ))}
         </ul>
       )}
-      {more > 0 && <p class="alarm">Not shown: {formatNumber(more)} more.</p>}
+      {omittedCount > 0 && <p class="alarm">Not shown: {formatNumber(omittedCount)} more.</p>}
     </section>
   ));
 }
@@ -52,7 +52,7 @@ function Row({ row, proposal }: { row: ReviewRow; proposal: string }) {
       <p>
         <b class="mono">{escapeInvisible(secret.name)}</b> in {escapeInvisible(secret.scope)}
       </p>
-      <Secret pid={secret.pid} proposal={proposal} place={secret} />
+      <Secret pid={secret.pid} proposal={proposal} pillar={secret} />
     </>
   );
 }
@@ -84,7 +84,7 @@ function Values({ before, after }: ChangeSides) {
   return <ValueDiff before={oldSide} after={newSide} />;
 }
 
-function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { isUncertain?: boolean }) {
+function Effect({ path, env, affected, sides, remark, isUncertain }: EffectRow & { isUncertain?: boolean }) {
   return (
     <>
       <p>
@@ -93,7 +93,7 @@ function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { is
         {remark && (sides ? ` (${remark})` : ` ${escapeInvisible(remark)}`)}
       </p>
       {sides && !isSameValue(sides.before, sides.after) && <Values {...sides} />}
-      <Minions {...who} />
+      <Minions {...affected} />
     </>
   );
 }
@@ -115,10 +115,12 @@ export function hasNoEffects({ effects }: ProposalPlan): boolean {
 /** The search keeps every row that may apply to a minion, even if the row does not name it. */
 function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
   const searchTerm = route.value.query.q?.trim().toLowerCase() ?? '';
-  const isNamed = ({ who }: EffectRow) =>
-    searchTerm === '' || who.minions.some((minion) => minion.toLowerCase().includes(searchTerm));
+  const isNamed = ({ affected }: EffectRow) =>
+    searchTerm === '' || affected.minions.some((minion) => minion.toLowerCase().includes(searchTerm));
   const matchingRows = rows.filter(isNamed);
-  const uncertainRows = rows.filter((row) => !isNamed(row) && row.who.count > row.who.minions.length);
+  const uncertainRows = rows.filter(
+    (row) => !isNamed(row) && row.affected.count > row.affected.minions.length,
+  );
   return (
     <>
       <p role="status">
@@ -137,7 +139,7 @@ function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
   );
 }
 
-function Minions(affected: EffectRow['who']) {
+function Minions(affected: EffectRow['affected']) {
   const { count, minions, new_minion } = affected;
   const coverage = describeCoverage(affected);
   return (

@@ -43,7 +43,7 @@ export function Proposal({ id }: { id: string }) {
         {proposal && <Facts proposal={proposal} />}
         {proposal && isUndecided && <Decisions proposal={proposal} plan={plan.data} isStale={plan.isStale} />}
       </div>
-      <Await loaded={loaded} what="this proposal">
+      <Await loaded={loaded} subject="this proposal">
         {(loadedProposal) =>
           loadedProposal.state === 'open' ? (
             <OpenProposal proposal={loadedProposal} loaded={plan} />
@@ -87,7 +87,7 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
   useRoleTree();
   return (
     <div class="review" aria-busy={loaded.isStale}>
-      <Await loaded={loaded} what="the plan">
+      <Await loaded={loaded} subject="the plan">
         {(plan) => (
           <>
             <div class="sheets">

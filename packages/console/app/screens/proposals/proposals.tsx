@@ -51,9 +51,9 @@ export function Proposals() {
             <p>Proposals require a later release. Everything else works.</p>
           </EmptyState>
         ) : (
-          <Await loaded={{ ...loaded, retry }} what="the proposals">
+          <Await loaded={{ ...loaded, retry }} subject="the proposals">
             {(proposals) => (
-              <Rows proposals={proposals} more={allProposals.more} isFiltered={searchTerm !== ''} />
+              <Rows proposals={proposals} loadMore={allProposals.loadMore} isFiltered={searchTerm !== ''} />
             )}
           </Await>
         )}
@@ -68,10 +68,10 @@ function toSearchText(proposal: ProposalView): string {
   return [id, reason, author, describeProposalState(proposal), ...changed].join('\n').toLowerCase();
 }
 
-type RowsProps = { proposals: ProposalView[]; more?: () => void; isFiltered: boolean };
+type RowsProps = { proposals: ProposalView[]; loadMore?: () => void; isFiltered: boolean };
 
-function Rows({ proposals, more, isFiltered }: RowsProps) {
-  if (proposals.length === 0 && more === undefined) {
+function Rows({ proposals, loadMore, isFiltered }: RowsProps) {
+  if (proposals.length === 0 && loadMore === undefined) {
     if (isFiltered) return <p class="none">No proposals match this filter.</p>;
     return (
       <EmptyState title="No proposals yet">
@@ -85,7 +85,7 @@ function Rows({ proposals, more, isFiltered }: RowsProps) {
       isPrimary
       label="Proposals"
       rows={proposals}
-      more={more}
+      loadMore={loadMore}
       onOpen={({ id }) => navigate(linkTo(['proposals', id]))}
     >
       {(proposal) => (

@@ -43,7 +43,10 @@ function Letters({ service: id, count }: Props) {
     [id, count],
   );
   const action = useAction();
-  const [{ shown, discarded }, setDialog] = useState<{ shown?: DeadLetter; discarded?: LetterSelection }>({});
+  const [{ openLetter, discarded }, setDialog] = useState<{
+    openLetter?: DeadLetter;
+    discarded?: LetterSelection;
+  }>({});
   const close = () => setDialog({});
   const redeliver = (choice: LetterSelection) => {
     close();
@@ -65,14 +68,14 @@ function Letters({ service: id, count }: Props) {
         Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.
       </p>
       <ActionError error={action.error} />
-      <Await loaded={letters} what="the dead letters">
+      <Await loaded={letters} subject="the dead letters">
         {(rows) => (
           <Table
             title="Dead letters"
             rows={rows}
             columns={{
               Event: (letter) => (
-                <EventName event={letter.event} onOpen={() => setDialog({ shown: letter })} />
+                <EventName event={letter.event} onOpen={() => setDialog({ openLetter: letter })} />
               ),
               Reason: (letter) => <span class="urgent">{letter.reason}</span>,
               Attempts: (letter) => letter.attempts,
@@ -82,12 +85,12 @@ function Letters({ service: id, count }: Props) {
           />
         )}
       </Await>
-      {letters.more && <Button onClick={letters.more}>Show more</Button>}
-      {shown && (
+      {letters.loadMore && <Button onClick={letters.loadMore}>Show more</Button>}
+      {openLetter && (
         <EventDialog
-          event={shown.event}
-          facts={{ Failed: formatDateTime(shown.stored_at), Reason: shown.reason }}
-          buttons={renderButtons(shown)}
+          event={openLetter.event}
+          facts={{ Failed: formatDateTime(openLetter.stored_at), Reason: openLetter.reason }}
+          buttons={renderButtons(openLetter)}
           onClose={close}
         />
       )}

@@ -16,7 +16,7 @@ export function Hosts({ service: id }: { service: string }) {
   );
   return (
     <Panel title="Hosts" count={loaded.data?.items.length}>
-      <Await loaded={loaded} what="the hosts">
+      <Await loaded={loaded} subject="the hosts">
         {({ items }) =>
           items.length === 0 ? (
             <p class="faint">

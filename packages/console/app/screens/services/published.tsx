@@ -55,10 +55,12 @@ function RecentEvents({ service: id, search }: Props) {
     search ? undefined : POLL_INTERVAL_MS,
   );
   const [selected, setSelected] = useState<ListItem<'GET /services/:id/events'>>();
-  const emptyText = search ? `No stored event matches${loaded.more ? ' so far' : ''}.` : 'None are stored.';
+  const emptyText = search
+    ? `No stored event matches${loaded.loadMore ? ' so far' : ''}.`
+    : 'None are stored.';
   return (
     <Panel title="Recent events" tools={<FilterInput label="Find by ID, type or subject" />}>
-      <Await loaded={loaded} what="the events">
+      <Await loaded={loaded} subject="the events">
         {(rows) =>
           rows.length === 0 ? (
             <p class="faint">{emptyText}</p>
@@ -75,7 +77,7 @@ function RecentEvents({ service: id, search }: Props) {
           )
         }
       </Await>
-      {loaded.more && <Button onClick={loaded.more}>Look further back</Button>}
+      {loaded.loadMore && <Button onClick={loaded.loadMore}>Look further back</Button>}
       {selected && (
         <EventDialog
           event={selected.event}
@@ -103,7 +105,7 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
   if (isOptional && rows.length === 0) return null;
   return (
     <Panel title="Refused events" count={rows.length}>
-      <Await loaded={loaded} what="the refused events">
+      <Await loaded={loaded} subject="the refused events">
         {() =>
           rows.length === 0 ? (
             <p class="faint">

@@ -37,7 +37,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
   return (
     <>
       <Problems findings={findings} />
-      <Await loaded={loaded} what="this service">
+      <Await loaded={loaded} subject="this service">
         {(service) => (
           <div class="sheets sided">
             <div>
@@ -93,7 +93,7 @@ function Subscribers({ id, types, etag }: ServiceWithInbox) {
   );
   return (
     <Panel title="Subscribers" count={loaded.data?.length}>
-      <Await loaded={loaded} what="the subscribers">
+      <Await loaded={loaded} subject="the subscribers">
         {(rows) =>
           rows.length === 0 ? (
             <p class="faint">

@@ -18,7 +18,7 @@ export const LIST_POLL_INTERVAL_MS = 30_000;
 export function Services() {
   const services = useLoad(readServices, [], LIST_POLL_INTERVAL_MS);
   return (
-    <Await loaded={services} what="the services">
+    <Await loaded={services} subject="the services">
       {(rows) => (
         <div class="sheets single">
           <TableCard

@@ -21,13 +21,13 @@ export function Certificates({ report }: { report: HealthReport }) {
         </p>
       )}
       {rotations.map((rotation) => (
-        <Rotation key={rotation.name} rotation={rotation} isDoubtful={isUncertain} />
+        <Rotation key={rotation.name} rotation={rotation} isUncertain={isUncertain} />
       ))}
     </div>
   );
 }
 
-function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: boolean }) {
+function Rotation({ rotation, isUncertain }: { rotation: TlsReport; isUncertain: boolean }) {
   const { name, source, conditions, targets, failures, nodes, drop_old_at: dropAt } = rotation;
   const { tone, text } = describeRotation(rotation);
   const ready = conditions.find(({ type }) => type === 'Ready');
@@ -36,7 +36,7 @@ function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: b
     <section class="sheet" aria-label={name}>
       <h2>
         {name}{' '}
-        {isDoubtful ? (
+        {isUncertain ? (
           <StatusBadge tone="unknown" text={`Last known: ${text}`} />
         ) : (
           <StatusBadge tone={tone} text={text} />

@@ -26,23 +26,43 @@ const GRID_AREAS: Record<PartName, GridArea> = {
   nats: ['7 / 1 / span 1 / span 12', '1 / 1 / span 1 / span 4'],
 };
 
-/** A wire moves while the counter of the part `by` grows. Without `by`, no counter measures it. */
-type Wire = { ends: readonly [PartName, PartName]; at: GridArea; by?: PartName };
+/** A wire moves while the counter of the part `measuredBy` grows. Without `measuredBy`, no counter measures it. */
+type Wire = { ends: readonly [PartName, PartName]; area: GridArea; measuredBy?: PartName };
 
 const WIRES: readonly Wire[] = [
-  { ends: ['masters', 'redis'], at: ['2 / 6 / span 1 / span 2', '9 / 4'], by: 'pillar-merger' },
-  { ends: ['exchange', 'pillar-api'], at: ['4 / 3', '4 / 3'] },
-  { ends: ['store', 'pillar-api'], at: ['4 / 4', '5 / 3'], by: 'store' },
-  { ends: ['store', 'pillar-merger'], at: ['4 / 5', '6 / 3'], by: 'pillar-merger' },
-  { ends: ['redis', 'pillar-merger'], at: ['4 / 6', '7 / 3'], by: 'pillar-merger' },
-  { ends: ['audit-log', 'audit-sink'], at: ['4 / 9', '13 / 3'], by: 'audit-log' },
-  { ends: ['audit-webhook', 'audit-sink'], at: ['4 / 10', '14 / 3'], by: 'audit-webhook' },
-  { ends: ['crypto-kms', 'nats'], at: ['6 / 1 / span 1 / span 2', '2 / 1 / span 2'], by: 'crypto-kms' },
-  { ends: ['pillar-api', 'nats'], at: ['6 / 3 / span 1 / span 2', '4 / 1 / span 2'], by: 'pillar-api' },
-  { ends: ['pillar-merger', 'nats'], at: ['6 / 5 / span 1 / span 2', '6 / 1 / span 2'], by: 'pillar-merger' },
-  { ends: ['hook-runner', 'nats'], at: ['6 / 7 / span 1 / span 2', '10 / 1 / span 2'], by: 'hook-runner' },
-  { ends: ['audit-sink', 'nats'], at: ['6 / 9 / span 1 / span 2', '13 / 1 / span 2'], by: 'audit-sink' },
-  { ends: ['tls-rotator', 'nats'], at: ['6 / 11 / span 1 / span 2', '15 / 1 / span 2'] },
+  { ends: ['masters', 'redis'], area: ['2 / 6 / span 1 / span 2', '9 / 4'], measuredBy: 'pillar-merger' },
+  { ends: ['exchange', 'pillar-api'], area: ['4 / 3', '4 / 3'] },
+  { ends: ['store', 'pillar-api'], area: ['4 / 4', '5 / 3'], measuredBy: 'store' },
+  { ends: ['store', 'pillar-merger'], area: ['4 / 5', '6 / 3'], measuredBy: 'pillar-merger' },
+  { ends: ['redis', 'pillar-merger'], area: ['4 / 6', '7 / 3'], measuredBy: 'pillar-merger' },
+  { ends: ['audit-log', 'audit-sink'], area: ['4 / 9', '13 / 3'], measuredBy: 'audit-log' },
+  { ends: ['audit-webhook', 'audit-sink'], area: ['4 / 10', '14 / 3'], measuredBy: 'audit-webhook' },
+  {
+    ends: ['crypto-kms', 'nats'],
+    area: ['6 / 1 / span 1 / span 2', '2 / 1 / span 2'],
+    measuredBy: 'crypto-kms',
+  },
+  {
+    ends: ['pillar-api', 'nats'],
+    area: ['6 / 3 / span 1 / span 2', '4 / 1 / span 2'],
+    measuredBy: 'pillar-api',
+  },
+  {
+    ends: ['pillar-merger', 'nats'],
+    area: ['6 / 5 / span 1 / span 2', '6 / 1 / span 2'],
+    measuredBy: 'pillar-merger',
+  },
+  {
+    ends: ['hook-runner', 'nats'],
+    area: ['6 / 7 / span 1 / span 2', '10 / 1 / span 2'],
+    measuredBy: 'hook-runner',
+  },
+  {
+    ends: ['audit-sink', 'nats'],
+    area: ['6 / 9 / span 1 / span 2', '13 / 1 / span 2'],
+    measuredBy: 'audit-sink',
+  },
+  { ends: ['tls-rotator', 'nats'], area: ['6 / 11 / span 1 / span 2', '15 / 1 / span 2'] },
 ];
 
 const toGridStyle = ([wide, narrow]: GridArea) => ({ '--wide': wide, '--narrow': narrow });
@@ -54,9 +74,9 @@ export function Diagram({ report }: { report: HealthReport }) {
     samplesRef.current = addSample(samplesRef.current, report);
     return samplesRef.current;
   }, [report]);
-  const getWireClass = ({ ends, by }: Wire) => {
+  const getWireClass = ({ ends, measuredBy }: Wire) => {
     if (ends.some((name) => ['absent', 'down'].includes(findPart(report, name).state))) return 'cut';
-    return by && computeCounterGrowth(samples, by) ? 'moving' : '';
+    return measuredBy && computeCounterGrowth(samples, measuredBy) ? 'moving' : '';
   };
   return (
     <section class="diagram" aria-label="Diagram of the system">
@@ -66,7 +86,7 @@ export function Diagram({ report }: { report: HealthReport }) {
           <i
             key={wire.ends.join()}
             class={`wire from-${wire.ends[0]} ${getWireClass(wire)}`}
-            style={toGridStyle(wire.at)}
+            style={toGridStyle(wire.area)}
           />
         ))}
         {(Object.keys(GRID_AREAS) as PartName[]).map((name) => (
@@ -95,7 +115,7 @@ export function Diagram({ report }: { report: HealthReport }) {
 
 function Box({ part, report, growth }: { part: HealthPart; report: HealthReport; growth: number }) {
   const { name, state, count } = part;
-  const { title, role, view, unit, add } = PARTS[name];
+  const { title, role, view, unit, setup } = PARTS[name];
   const processes = report.services.filter((service) => service.name === name).length;
   const isService = WIRES.some(({ ends }) => ends[0] === name && ends[1] === 'nats');
   return (
@@ -110,7 +130,7 @@ function Box({ part, report, growth }: { part: HealthPart; report: HealthReport;
       <small class="role">{role}</small>
       <PartState name={name} state={state} />
       <small class="count">
-        {state === 'absent' && add?.hint}
+        {state === 'absent' && setup?.hint}
         {state !== 'absent' &&
           (unit && count !== undefined ? formatCount(count, unit) : describeWork(part, report))}
         {growth > 0 && <em> +{formatNumber(growth)}</em>}

@@ -25,7 +25,7 @@ export async function startGeneration(all: boolean): Promise<void> {
 export function Generations() {
   const progress = useLoad((signal) => callApi('GET /generations/current', { signal }), [], POLL_INTERVAL_MS);
   return (
-    <Await loaded={progress} what="the generations">
+    <Await loaded={progress} subject="the generations">
       {(current) => (
         <>
           <div class="sheets">
@@ -76,7 +76,7 @@ function Controls({ running, is_due }: ApiResponse<'GET /generations/current'>) 
 function Hooks() {
   const folders = useLoad((signal) => callApi('GET /hooks', { signal }), []);
   return (
-    <Await loaded={folders} what="the hooks">
+    <Await loaded={folders} subject="the hooks">
       {({ items }) => (
         <TableCard
           title="Hooks"

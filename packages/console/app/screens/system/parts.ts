@@ -8,7 +8,7 @@ type PartDescription = {
   /** The thing that the part's counter counts. */
   unit?: string;
   /** How to add the part, if it is optional: a few words for the diagram, then a sentence and a command for its view. */
-  add?: { hint: string; how: string; command: string };
+  setup?: { hint: string; instructions: string; command: string };
 };
 
 export const PARTS: Record<PartName, PartDescription> = {
@@ -16,9 +16,9 @@ export const PARTS: Record<PartName, PartDescription> = {
     title: 'Salt masters',
     role: 'Ask for pillars',
     view: 'masters',
-    add: {
+    setup: {
       hint: 'Register a master',
-      how: 'Register a Salt master. The command saves its credentials and its configuration.',
+      instructions: 'Register a Salt master. The command saves its credentials and its configuration.',
       command: 'colonnade master create NAME --save DIR',
     },
   },
@@ -26,9 +26,10 @@ export const PARTS: Record<PartName, PartDescription> = {
     title: 'Exchange',
     role: 'Events for your services',
     view: 'events',
-    add: {
+    setup: {
       hint: 'Add it for subscriptions',
-      how: 'Your services receive their events from the exchange, a second NATS server. Set "exchange: true" in colonnade.yaml, and run:',
+      instructions:
+        'Your services receive their events from the exchange, a second NATS server. Set "exchange: true" in colonnade.yaml, and run:',
       command: 'colonnade deploy apply',
     },
   },
@@ -40,9 +41,10 @@ export const PARTS: Record<PartName, PartDescription> = {
     role: 'Gets a second copy',
     view: 'audit',
     unit: 'record',
-    add: {
+    setup: {
       hint: 'Add --audit-webhook',
-      how: 'Describe the receiver in a kubeconfig file. Then set AUDIT_WEBHOOK_CONFIG_FILE for audit-sink, or on one host run:',
+      instructions:
+        'Describe the receiver in a kubeconfig file. Then set AUDIT_WEBHOOK_CONFIG_FILE for audit-sink, or on one host run:',
       command: 'colonnade start --audit-webhook FILE',
     },
   },
@@ -55,9 +57,10 @@ export const PARTS: Record<PartName, PartDescription> = {
     title: 'tls-rotator',
     role: 'Rotates certificates',
     view: 'certificates',
-    add: {
+    setup: {
       hint: 'Add --kubeconfig',
-      how: 'tls-rotator copies renewed certificates into the namespaces and API servers of a Kubernetes cluster. Install it in the cluster from infra/kubernetes/tls-rotator, or on one host run:',
+      instructions:
+        'tls-rotator copies renewed certificates into the namespaces and API servers of a Kubernetes cluster. Install it in the cluster from infra/kubernetes/tls-rotator, or on one host run:',
       command: 'colonnade start --kubeconfig FILE',
     },
   },

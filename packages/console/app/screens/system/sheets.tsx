@@ -14,7 +14,7 @@ export function Masters({ report }: Props) {
   const counts = useLoad((signal) => callApi('GET /counts', { signal }), []);
   const { last_served_at: _, ...states } = report.minions ?? {};
   return (
-    <Await loaded={counts} what="the masters">
+    <Await loaded={counts} subject="the masters">
       {({ masters }) => (
         <div class="sheets">
           <TableCard
@@ -41,7 +41,7 @@ export function Masters({ report }: Props) {
 export function Keys() {
   const keys = useLoad((signal) => callApi('GET /keys', { signal }), []);
   return (
-    <Await loaded={keys} what="the keys">
+    <Await loaded={keys} subject="the keys">
       {({ items }) => (
         <div class="sheets">
           <TableCard

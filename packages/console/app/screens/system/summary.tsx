@@ -49,7 +49,7 @@ function PartCard({
   part: HealthPart;
   report: HealthReport;
 }) {
-  const { title, role, unit, add } = PARTS[name];
+  const { title, role, unit, setup } = PARTS[name];
   const processes = report.services.filter((service) => service.name === name);
   return (
     <section class="sheet spaced" aria-label={title}>
@@ -60,10 +60,10 @@ function PartCard({
         {role}. {unit && count !== undefined && `${formatCount(count, unit)} so far.`}
       </p>
       {note && <p>{note}</p>}
-      {state === 'absent' && add && (
+      {state === 'absent' && setup && (
         <>
-          <p>{add.how}</p>
-          <code class="command">{add.command}</code>
+          <p>{setup.instructions}</p>
+          <code class="command">{setup.command}</code>
         </>
       )}
       {processes.map(({ version, started_at }) => (

@@ -39,7 +39,7 @@ export function System({ view, item, health }: SystemProps) {
   }
   return (
     <SystemFrame view={view} checkedAt={health.data?.at}>
-      <Await loaded={health} what="the state of the system">
+      <Await loaded={health} subject="the state of the system">
         {(report) => (
           <>
             {view !== 'diagram' && <Summary report={report} view={view} />}
@@ -56,7 +56,7 @@ function ServicePage({ id, report }: { id: string; report: HealthReport | undefi
   const loaded = useLoad(() => import('../services/service.tsx'), []);
   return (
     <SystemFrame view="events" item={id}>
-      <Await loaded={loaded} what="this service">
+      <Await loaded={loaded} subject="this service">
         {({ ServiceDetail }) => <ServiceDetail id={id} report={report} />}
       </Await>
     </SystemFrame>

@@ -26,7 +26,7 @@ export function TaskDetail({ id }: { id: string }) {
   );
   return (
     <SystemFrame view="tasks" item={formatName(loaded.data?.tpl_id ?? '…')}>
-      <Await loaded={loaded} what="this task">
+      <Await loaded={loaded} subject="this task">
         {(task) => (
           <div class="sheets sided">
             <div>
@@ -64,7 +64,7 @@ function Pillars({ pillarenv, live }: Task) {
   return (
     <Panel title={live ? 'What it gives' : 'What it gave'}>
       {!live && <p class="faint">The task is over, so its pillars are no longer served.</p>}
-      <Await loaded={loaded} what="the task’s pillars">
+      <Await loaded={loaded} subject="the task’s pillars">
         {(pillars) =>
           pillars.length === 0 ? (
             <p class="faint">It has no pillars.</p>
@@ -95,12 +95,12 @@ function TaskPillar({ pillar }: { pillar: PillarView }) {
       </dt>
       <dd>
         {isWholeSecret(pillar) ? (
-          <Secret pid={pid} place={pillar} />
+          <Secret pid={pid} pillar={pillar} />
         ) : (
           <ValueView
             holder={pillar}
             pid={pid}
-            placeOf={() => pillar}
+            findPillar={() => pillar}
             linkTarget={(target) => <ReferenceTargets {...target} />}
           />
         )}

@@ -44,7 +44,7 @@ export function Tasks() {
           <Chip key={id} id={id} label={text} />
         ))}
       </div>
-      <Await loaded={tasks} what="the tasks">
+      <Await loaded={tasks} subject="the tasks">
         {({ items, next_cursor }) => (
           <div class="sheets single">
             {next_cursor && (

@@ -112,7 +112,7 @@ function ScopedRoles({
       {scopes.map((draft, index) => (
         <ScopedRoleFields
           draft={draft}
-          known={collectionIds.data}
+          collectionIds={collectionIds.data}
           onChange={(next) => onChange(scopes.with(index, next))}
           onRemove={() => remove(index)}
         />

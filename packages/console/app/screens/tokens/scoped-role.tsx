@@ -45,13 +45,13 @@ function splitList(text: string): string[] {
 type Props = {
   draft: ScopeDraft;
   /** The IDs of the existing collections, once they have loaded. */
-  known: ReadonlySet<string> | undefined;
+  collectionIds: ReadonlySet<string> | undefined;
   onChange: (draft: ScopeDraft) => void;
   onRemove: () => void;
 };
 
-export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
-  const unknownIds = splitList(draft.collections).filter((id) => known?.has(id) === false);
+export function ScopedRoleFields({ draft, collectionIds, onChange, onRemove }: Props) {
+  const unknownIds = splitList(draft.collections).filter((id) => collectionIds?.has(id) === false);
   return (
     <fieldset class="group scoped" aria-label="Role for part of the estate">
       <div class="beside">

@@ -52,7 +52,7 @@ export function TokenList() {
           <span>Last used</span>
           <span>Expiry</span>
         </div>
-        <Await loaded={{ ...loaded, data: rows }} what="the tokens">
+        <Await loaded={{ ...loaded, data: rows }} subject="the tokens">
           {(tokens) =>
             tokens.length === 0 ? (
               <p class="none">No tokens match this filter.</p>

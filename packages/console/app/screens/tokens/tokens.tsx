@@ -5,9 +5,9 @@ import { AccessDenied, Await } from '../../parts/states.tsx';
 /** Few users may see tokens, so this screen's code is loaded on demand. */
 export function Tokens() {
   const loaded = useLoad(() => (hasPermission('token:read') ? import('./token-list.tsx') : undefined), []);
-  if (!hasPermission('token:read')) return <AccessDenied what="tokens" />;
+  if (!hasPermission('token:read')) return <AccessDenied subject="tokens" />;
   return (
-    <Await loaded={loaded} what="the tokens">
+    <Await loaded={loaded} subject="the tokens">
       {({ TokenList }) => <TokenList />}
     </Await>
   );

@@ -21,5 +21,5 @@ fi
 export function buildTuningScript(site: Installation): string {
   const isVersion8 = /:8\b[^/]*$/u.test(String(getImage(site, 'mongodb')));
   // An installation from before `size` existed may need its large cache, and would stall with a smaller one.
-  return `${isVersion8 ? KERNEL_WARNING_SCRIPT : ''}${site.description.size ? SIZE_CACHE_SCRIPT : ''}`;
+  return `${isVersion8 ? KERNEL_WARNING_SCRIPT : ''}${site.config.size ? SIZE_CACHE_SCRIPT : ''}`;
 }

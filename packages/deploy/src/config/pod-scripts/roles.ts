@@ -20,7 +20,7 @@ function buildAuditRoleScript(site: Installation): string {
   const { length } = listHosts(site, 'audit-sink');
   const logs = length === 1 ? 'one audit log' : 'two audit logs';
   return `if [ "$number" -ge ${length} ]; then
-  echo "$POD_NAME does not run, because this installation has ${logs}, and a log has only one writer. Remove it with: kubectl -n ${site.description.kubernetes} scale statefulset/audit-sink --replicas=${length}" >&2
+  echo "$POD_NAME does not run, because this installation has ${logs}, and a log has only one writer. Remove it with: kubectl -n ${site.config.kubernetes} scale statefulset/audit-sink --replicas=${length}" >&2
   exit 78
 fi
 [ "$number" = 0 ] || AUDIT_LOG_COPY=true

@@ -22,7 +22,7 @@ export const GITOPS_DIR = 'gitops';
 /** All objects of an installation, in named groups. Creates missing secrets. */
 export function buildManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
   requireSameServerLayout(site);
-  const name = String(site.description.kubernetes);
+  const name = String(site.config.kubernetes);
   const parts = PARTS.filter((part) => listHosts(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   const rotator = buildSecret('tls-rotator-nats', {

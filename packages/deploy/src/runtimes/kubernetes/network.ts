@@ -13,7 +13,7 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   sentinel: ['redis', 'sentinel', 'pillar-merger'],
 };
 
-function listIngestPorts({ description: { settings } }: Installation, part: Part): number[] {
+function listIngestPorts({ config: { settings } }: Installation, part: Part): number[] {
   const port = part === 'audit-sink' ? { ...settings.all, ...settings[part] }.INGEST_PORT : undefined;
   return port ? [Number(port)] : [];
 }

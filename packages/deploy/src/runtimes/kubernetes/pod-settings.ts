@@ -23,11 +23,11 @@ export const parseQuantity = (text: string): number =>
  * @throws ColonnadeError `misconfigured` if a limit is below a container's request
  */
 export function buildPodTemplate<Spec extends PodSpec>(
-  { description }: Installation,
+  { config }: Installation,
   metadata: Metadata,
   spec: Spec,
 ): { metadata: Metadata; spec: Spec } {
-  const { labels, annotations, limits, user, ...pods } = description.pods ?? {};
+  const { labels, annotations, limits, user, ...pods } = config.pods ?? {};
   const applyLimits = (container: Container) => (limits ? withLimits(container, limits) : container);
   return {
     metadata: {

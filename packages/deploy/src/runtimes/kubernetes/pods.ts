@@ -66,8 +66,8 @@ const UNWRAP_TOKEN = {
 };
 
 /** Whether a part has its own service account, which the root key's protector can then authorize. */
-export const hasServiceAccount = ({ description }: Installation, part: Part): boolean =>
-  part === 'crypto-kms' && description.root_key !== undefined;
+export const hasServiceAccount = ({ config }: Installation, part: Part): boolean =>
+  part === 'crypto-kms' && config.root_key !== undefined;
 
 const USER_ID = 10001;
 export const POD_DEFAULTS = {
@@ -228,14 +228,13 @@ export function buildVolumeBackupPod(site: Installation, claimName: string) {
 
 /** The secrets that command pods get, which never include the root key or a CA's key. */
 export function listOperatorSecrets(site: Installation): string[] {
-  const { description, secrets } = site;
+  const { config, secrets } = site;
   // Skip any certificates that belong to another installation whose backup was restored here.
-  const isInUse = (name: string) =>
-    name.endsWith('ca.crt') || name.endsWith(`.${description.kubernetes}.svc.crt`);
+  const isInUse = (name: string) => name.endsWith('ca.crt') || name.endsWith(`.${config.kubernetes}.svc.crt`);
   return [
     ...OPERATOR_SECRETS,
     isBootstrapTokenRetired(site) ? DOCTOR_KEY : 'admin-token',
-    ...(description.exchange ? ['exchange-key'] : []),
+    ...(config.exchange ? ['exchange-key'] : []),
     ...readdirSync(secrets.path('')).filter(isInUse),
   ];
 }
@@ -262,7 +261,7 @@ function buildToolPod(
 ) {
   const container = {
     name: 'colonnade',
-    image: site.description.image,
+    image: site.config.image,
     command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
     resources: { requests: getResourceRequests(site, 'tool') },

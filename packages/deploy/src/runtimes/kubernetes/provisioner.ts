@@ -16,7 +16,7 @@ const openSite = () =>
   openInstallation(realpathSync(POD_CONFIG_FILE), {
     version: VERSION,
     signal: new AbortController().signal,
-    say: console.error,
+    print: console.error,
     createSecrets: false,
   });
 

@@ -42,8 +42,6 @@ export function getResourceRequests({ isCluster }: Installation, consumer: Consu
  */
 export function getVolumeSizeGib(site: Installation, part: Part): number {
   if (part === 'nats')
-    return (
-      site.description.streams.volume_gib ?? Math.max(20, Math.ceil(computeNatsCapacityMib(site) / 1024))
-    );
+    return site.config.streams.volume_gib ?? Math.max(20, Math.ceil(computeNatsCapacityMib(site) / 1024));
   return ['redis', 'sentinel', 'crypto-kms'].includes(part) ? 1 : 20;
 }

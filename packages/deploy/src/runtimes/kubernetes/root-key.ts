@@ -19,7 +19,7 @@ export function warnAboutPreviousKeys(site: Installation): void {
   const oldId = findKeyId(site, 'old-root-key');
   const isRotating = oldId !== undefined && oldId !== getRootKeyId(site);
   if (!isRotating && site.recoveryKey === undefined && listLeftoverPlainKeys(site).length === 0) return;
-  site.say(
-    `warning: the cluster may still hold an earlier or unprotected root key. Once every crypto-kms pod runs with these files, delete it: kubectl -n ${site.description.kubernetes} delete secret --ignore-not-found crypto-kms${isRotating ? ` crypto-kms-${oldId}` : ''}`,
+  site.print(
+    `warning: the cluster may still hold an earlier or unprotected root key. Once every crypto-kms pod runs with these files, delete it: kubectl -n ${site.config.kubernetes} delete secret --ignore-not-found crypto-kms${isRotating ? ` crypto-kms-${oldId}` : ''}`,
   );
 }

@@ -4,9 +4,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../../installation.ts';
 import { requireExternalMongodbPasswords } from '../../servers/outside-mongodb.ts';
 
-const getLayoutFileName = ({ description }: Installation): string => `.servers-${description.kubernetes}`;
+const getLayoutFileName = ({ config }: Installation): string => `.servers-${config.kubernetes}`;
 
-const describeServerLayout = ({ description: { size = 'standard', mongodb } }: Installation): string =>
+const describeServerLayout = ({ config: { size = 'standard', mongodb } }: Installation): string =>
   mongodb === undefined ? size : `${size} with an outside MongoDB`;
 
 /** Replaces the record, which is only safe for a namespace without volumes. */
@@ -15,15 +15,15 @@ export const recordServerLayout = (site: Installation): void =>
 
 /** @throws ColonnadeError `misconfigured` if `size` has changed, or `mongodb` was added or removed */
 export function requireSameServerLayout(site: Installation): void {
-  const { secrets, description } = site;
+  const { secrets, config } = site;
   const [layoutFile, desired] = [getLayoutFileName(site), describeServerLayout(site)];
   // Releases up to 0.5.0 had one size, and kept no record.
-  const hasMembers = secrets.has(`mongodb-mongodb-1.mongodb.${description.kubernetes}.svc.key`);
+  const hasMembers = secrets.has(`mongodb-mongodb-1.mongodb.${config.kubernetes}.svc.key`);
   const current = secrets.find(layoutFile) ?? (hasMembers ? 'standard' : desired);
   if (current !== desired)
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was written: the installation in ${description.kubernetes} is "${current}", and its data would not survive a change to "${desired}". Undo the change to "size" or "mongodb", make a backup, and restore it into a new namespace with the change. If ${description.kubernetes} has no volumes yet, write "${desired}" into ${secrets.path(layoutFile)} instead`,
+      `nothing was written: the installation in ${config.kubernetes} is "${current}", and its data would not survive a change to "${desired}". Undo the change to "size" or "mongodb", make a backup, and restore it into a new namespace with the change. If ${config.kubernetes} has no volumes yet, write "${desired}" into ${secrets.path(layoutFile)} instead`,
     );
   requireExternalMongodbPasswords(site);
   if (!secrets.has(layoutFile)) recordServerLayout(site);

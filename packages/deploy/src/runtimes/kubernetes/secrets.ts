@@ -51,7 +51,7 @@ function recordOwner(site: Installation): string {
 export function buildOperatorSecretData(site: Installation): FileMap & { digest: string } {
   const files = {
     ...Object.fromEntries(listOperatorSecrets(site).map((name) => [name, site.secrets.get(name)])),
-    'colonnade.yaml': toYaml(site.description),
+    'colonnade.yaml': toYaml(site.config),
   };
   return { ...files, digest: computeDigest(files) };
 }

@@ -30,7 +30,7 @@ type Deployment = ShippedManifest & {
 
 /** The group of tls-rotator's objects, if colonnade.yaml asks for it. */
 export function buildTlsRotatorGroups(site: Installation): [string, KubernetesManifest[]][] {
-  if (site.description.tls_rotator === undefined) return [];
+  if (site.config.tls_rotator === undefined) return [];
   requireFullPackage('"tls_rotator" in colonnade.yaml');
   const manifests = [
     ...readShippedManifests<ShippedManifest>('crd').map(disablePruning),
@@ -52,15 +52,15 @@ function disablePruning(manifest: ShippedManifest): ShippedManifest {
   return { ...manifest, metadata };
 }
 
-function adaptRbac({ description }: Installation, manifest: RbacManifest): RbacManifest {
+function adaptRbac({ config }: Installation, manifest: RbacManifest): RbacManifest {
   const { kind, metadata, rules, subjects, roleRef } = manifest;
-  const resourceNames = description.tls_rotator?.secret_names ?? [DEFAULT_SECRET];
+  const resourceNames = config.tls_rotator?.secret_names ?? [DEFAULT_SECRET];
   return {
     ...manifest,
     rules: rules?.map((rule) =>
       rule.resourceNames?.includes(DEFAULT_SECRET) ? { ...rule, resourceNames } : rule,
     ),
-    subjects: subjects?.map((subject) => ({ ...subject, namespace: description.kubernetes })),
+    subjects: subjects?.map((subject) => ({ ...subject, namespace: config.kubernetes })),
     // Kustomize moves every Role into our namespace, but the Events of an IngressTLS are stored in `default`.
     ...(metadata.namespace === 'default' && {
       kind: `Cluster${kind}`,
@@ -84,7 +84,7 @@ function adaptDeployment(site: Installation, deployment: Deployment): Deployment
 }
 
 function adaptContainer(site: Installation, container: Container): Container {
-  const { image, tls_rotator } = site.description;
+  const { image, tls_rotator } = site.config;
   const settings = {
     NATS_URL: buildNatsUrl(site),
     ALLOWED_SOURCE_NAMESPACES: tls_rotator?.source_namespaces.join(','),

@@ -65,7 +65,7 @@ export function buildWorkloadManifests(
  * Whether a part's metrics can be read without a token. Annotation-based scraping sends none, but pillar-api requires
  * one by default.
  */
-function hasAnonymousMetrics({ description: { settings } }: Installation, part: Part): boolean {
+function hasAnonymousMetrics({ config: { settings } }: Installation, part: Part): boolean {
   if (part !== 'pillar-api') return isService(part);
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
@@ -76,7 +76,7 @@ function buildDisruptionBudget(site: Installation, part: Part): object {
 }
 
 function buildClaimSpec(site: Installation, part: Part): object {
-  const storageClassName = site.description.pods?.storage_class;
+  const storageClassName = site.config.pods?.storage_class;
   return {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: `${getVolumeSizeGib(site, part)}Gi` } },
@@ -114,7 +114,7 @@ function buildAutoscaler(site: Installation, name: Workload): KubernetesManifest
   const scaleTargetRef = { apiVersion: 'apps/v1', kind, name };
   // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
   // missing.
-  const metrics = name === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
+  const metrics = name === 'pillar-merger' && site.config.scale_on_backlog ? [cpu, lag] : [cpu];
   const minReplicas = getMinReplicas(site, name);
   return buildManifest('autoscaling/v2', 'HorizontalPodAutoscaler', name, {
     spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },

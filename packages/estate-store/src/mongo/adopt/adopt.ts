@@ -45,7 +45,7 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
   const source = openAdoptionSource(connection, options, Date.now());
   const { plan, confirmed } = await connection.use(() => buildAdoptionPlan(connection, source));
   checkPlan(plan, options);
-  await connection.use(() => migrate(connection, { overForeignPillars: source.inPlace }));
+  await connection.use(() => migrate(connection, { allowForeignPillars: source.inPlace }));
   if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
     throw new ColonnadeError(
       'conflict',
@@ -135,29 +135,29 @@ async function writePillars(
     accepted.flatMap(({ record }) => getKid(record.value) ?? []),
     group.clock.closedKids,
   );
-  const { tables, within, appended } = group;
-  await createTransaction(group).makeTick({ ...source, events: [] }, async ({ tick, change }) => {
+  const { tables, queryOptions, appended } = group;
+  await createTransaction(group).writeTick({ ...source, events: [] }, async ({ tick, markChanged }) => {
     const documents = accepted.map(({ record }) =>
       fromPillar({ ...record, tick }, packStoredValue(record.value)),
     );
     if (source.inPlace) await addMissingFields(group, source, accepted, documents);
-    else await tables.pillars.insertMany(documents, within);
+    else await tables.pillars.insertMany(documents, queryOptions);
     for (const { _id, ...version } of documents) {
       appended.versions.push({ ...version, op: 'create', purged: false } as VersionDocument);
-      change(`scope:${version.pillarenv}`);
+      markChanged(`scope:${version.pillarenv}`);
     }
   });
 }
 
 /** Adds the missing fields to the documents, provided that they have not changed since they were checked. */
 async function addMissingFields(
-  { tables, within }: TransactionGroup,
+  { tables, queryOptions }: TransactionGroup,
   source: AdoptionSource,
   accepted: readonly AcceptedDocument[],
   documents: readonly PillarDocument[],
 ): Promise<void> {
   const filter = { _id: { $in: accepted.map(({ id }) => id) } } as object;
-  const currentDocuments = await tables.pillars.find(filter, within).toArray();
+  const currentDocuments = await tables.pillars.find(filter, queryOptions).toArray();
   const currentById = new Map(
     currentDocuments.map((document) => [
       formatDocumentId(document._id),
@@ -175,7 +175,7 @@ async function addMissingFields(
     );
     return { updateOne: { filter: { _id: id }, update: { $set: Object.fromEntries(missingFields) } } };
   });
-  await tables.pillars.bulkWrite(updates as never, within);
+  await tables.pillars.bulkWrite(updates as never, queryOptions);
 }
 
 function serializeDocument(document: ForeignDocument, source: AdoptionSource): string {

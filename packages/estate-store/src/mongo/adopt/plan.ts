@@ -77,7 +77,7 @@ export async function buildAdoptionPlan(
   let ofSaltBox = 0;
   for await (const chunk of source.read()) {
     const unadopted = chunk.filter((document) => !source.isAdopted(document));
-    tally.adopted(chunk.length - unadopted.length);
+    tally.recordAdopted(chunk.length - unadopted.length);
     ofSaltBox += unadopted.filter((document) => document[source.fields.tgt_id] instanceof ObjectId).length;
     const validations = unadopted.map((document) => validateDocument(document, source));
     const records = validations.flatMap((validation) => ('record' in validation ? [validation.record] : []));
@@ -86,9 +86,12 @@ export async function buildAdoptionPlan(
     );
     for (const validation of validations) {
       const comparison = 'record' in validation ? comparisons.get(validation.record) : undefined;
-      if (comparison?.isAdopted === true) tally.adopted(1);
+      if (comparison?.isAdopted === true) tally.recordAdopted(1);
       else
-        tally.judged(validation, 'record' in validation ? (comparison?.misfits ?? []) : validation.misfits);
+        tally.recordValidation(
+          validation,
+          'record' in validation ? (comparison?.misfits ?? []) : validation.misfits,
+        );
     }
   }
   const { confirmed, ...totals } = tally.result();
@@ -120,11 +123,11 @@ function createTally({ names, atMs }: AdoptionSource) {
     if (kid !== undefined) kids.set(kid, (kids.get(kid) ?? 0) + 1);
   };
   return {
-    adopted(count: number): void {
+    recordAdopted(count: number): void {
       counts.documents += count;
       counts.adopted += count;
     },
-    judged(validation: DocumentValidation, misfits: readonly AdoptionProblem[]): void {
+    recordValidation(validation: DocumentValidation, misfits: readonly AdoptionProblem[]): void {
       counts.documents += 1;
       const { id } = validation;
       hash.update(

@@ -23,7 +23,7 @@ function buildCaller(renew: () => Promise<Principal>): Principal {
     tokenId: 't',
     rateKey: 'token:t',
     renew,
-    granted: async () => assert.fail('nothing is asked of crypto-kms'),
+    withGrant: async () => assert.fail('nothing is asked of crypto-kms'),
     workload: undefined,
     ...computeRights({ roles: ['viewer'], scopedRoles: [] }, tree),
   };
@@ -40,7 +40,7 @@ test('a stream ends once its token is no longer valid', async () => {
   const body = await changes.open(buildCaller(renew), undefined);
   const output = text(body);
   isTokenDeleted = true;
-  changes.beat();
+  changes.sendHeartbeats();
   assert.match(
     await output,
     /^id: life\.7\nevent: ready[\s\S]*event: end\ndata: \{"code":"unauthorized"\}\n\n$/u,

@@ -20,22 +20,22 @@ export type ChangeStreams = Disposable & {
    */
   open(principal: Principal, since: Clock | undefined): Promise<Readable>;
   /** Returns the changes so far without keeping a stream open. */
-  once(principal: Principal, since: Clock | undefined): Promise<string>;
+  readOnce(principal: Principal, since: Clock | undefined): Promise<string>;
   /**
    * Sends new changes from the store to the clients.
    * @throws ColonnadeError `unavailable`
    */
   poll(): Promise<void>;
   /** Rechecks each client's token and sends a heartbeat. */
-  beat(): void;
+  sendHeartbeats(): void;
 };
 
 type Client = {
   principal: Principal;
   stream: EventStream;
-  heard: FeedUpdate[] | undefined;
-  told: number;
-  telling: Promise<void>;
+  buffered: FeedUpdate[] | undefined;
+  lastSentTick: number;
+  sendQueue: Promise<void>;
 };
 
 export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): ChangeStreams {
@@ -45,43 +45,49 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
   const renew = async (client: Client) => {
     try {
       client.principal = await client.principal.renew();
-      client.stream.beat();
+      client.stream.sendHeartbeat();
     } catch (error) {
       // End the stream if the token cannot be verified.
       client.stream.end(toColonnadeError(error).code);
     }
   };
   const sendChange = (client: Client, change: FeedUpdate) => {
-    if (change.changed !== 'all' && change.clock.tick <= client.told) return;
-    client.told = change.clock.tick;
+    if (change.changed !== 'all' && change.clock.tick <= client.lastSentTick) return;
+    client.lastSentTick = change.clock.tick;
     // Chain the sends to keep them in order, because the filter may query the store.
-    client.telling = client.telling.then(async () => {
+    client.sendQueue = client.sendQueue.then(async () => {
       const event = await toVisibleEvent(client.principal, change);
       if (event !== undefined) client.stream.send(event);
     });
-    client.telling = client.telling.catch((error) => client.stream.end(toColonnadeError(error).code));
+    client.sendQueue = client.sendQueue.catch((error) => client.stream.end(toColonnadeError(error).code));
   };
   return {
     async open(principal, since) {
       assertStreamLimits(clients, principal);
       const stream = createEventStream(LIMITS.changeBacklogBytes);
-      const client: Client = { principal, stream, heard: [], told: -1, telling: Promise.resolve() };
+      const client: Client = {
+        principal,
+        stream,
+        buffered: [],
+        lastSentTick: -1,
+        sendQueue: Promise.resolve(),
+      };
       clients.add(client);
       stream.body.once('close', () => clients.delete(client));
       // Start listening first and buffer new changes until the earlier ones are sent, so that none is missed.
       try {
         const unsubscribe = await feed.listen((change) => {
-          if (client.heard === undefined) sendChange(client, change);
-          else client.heard.push(change);
+          if (client.buffered === undefined) sendChange(client, change);
+          else client.buffered.push(change);
         });
         stream.body.once('close', unsubscribe);
         const initialChange = await readFeedUpdate(store, since);
         stream.send({ name: 'ready', id: formatEventId(since ?? initialChange.clock), data: {} });
-        client.told = since?.tick ?? initialChange.clock.tick;
+        client.lastSentTick = since?.tick ?? initialChange.clock.tick;
         sendChange(client, initialChange);
-        const { heard = [] } = client;
-        client.heard = undefined;
-        for (const change of heard) sendChange(client, change);
+        const { buffered = [] } = client;
+        client.buffered = undefined;
+        for (const change of buffered) sendChange(client, change);
         return stream.body;
       } catch (error) {
         clients.delete(client);
@@ -89,7 +95,7 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
         throw error;
       }
     },
-    async once(principal, since) {
+    async readOnce(principal, since) {
       const stream = createEventStream(LIMITS.changeBacklogBytes);
       const initialChange = await readFeedUpdate(store, since);
       stream.send({ name: 'ready', id: formatEventId(since ?? initialChange.clock), data: {} });
@@ -99,7 +105,7 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
       return String(stream.body.read() ?? '');
     },
     poll: feed.poll,
-    beat() {
+    sendHeartbeats() {
       // One slow check must not delay the others.
       for (const client of clients) void renew(client);
     },
@@ -123,7 +129,7 @@ async function toVisibleEvent(principal: Principal, { clock, changed }: FeedUpda
   const id = formatEventId(clock);
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };
   const isVisible = await createPermissionFilter(principal, 'estate:read');
-  const canReadAll = principal.access.whole.has('estate:read');
+  const canReadAll = principal.access.estateWide.has('estate:read');
   const visibleKeys = changed.filter((key) => {
     const subject = getChangeKeySubject(key);
     if (subject === 'estate') return canReadAll;

@@ -8,7 +8,7 @@ const read = (stream: ReturnType<typeof createEventStream>) => String(stream.bod
 test('writes events in the standard format, and line breaks cannot forge an event', () => {
   const stream = createEventStream(1000);
   stream.send({ name: 'changed', id: 'a.1', data: { key: 'x\n\nevent: end' } });
-  stream.beat();
+  stream.sendHeartbeat();
   assert.equal(read(stream), 'id: a.1\nevent: changed\ndata: {"key":"x\\n\\nevent: end"}\n\n: beat\n\n');
 });
 

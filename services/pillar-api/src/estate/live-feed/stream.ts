@@ -6,7 +6,7 @@ import type { Clock } from '@colonnade/estate-store';
 export type EventStream = {
   body: Readable;
   send(event: { name: string; id: string; data: unknown }): void;
-  beat(): void;
+  sendHeartbeat(): void;
   /** Sends the reason and ends the stream. A client that does not read it within five seconds is disconnected. */
   end(code: ErrorCode): void;
 };
@@ -35,7 +35,7 @@ export function createEventStream(maxBytes: number): EventStream {
     body,
     // Neither field can contain a line break: JSON escapes them in the data, and we generate the ID.
     send: ({ name, id, data }) => write(`id: ${id}\nevent: ${name}\ndata: ${JSON.stringify(data)}\n\n`),
-    beat: () => write(': beat\n\n'),
+    sendHeartbeat: () => write(': beat\n\n'),
     end,
   };
 }

@@ -42,10 +42,12 @@ export async function* readAffectedMinions(
   collections: CollectionRecordsById,
 ): AsyncGenerator<MinionWithFacts> {
   if (collections.size === 0) return;
-  const { heldBy, hasRules } = getRuleSet(toSortedCollections(collections));
+  const { findMatches, hasRules } = getRuleSet(toSortedCollections(collections));
   const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
   for await (const page of readMinionsWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
-    yield* page.filter(({ minion, facts }) => isMember(minion) || heldBy({ ...minion, facts }).length > 0);
+    yield* page.filter(
+      ({ minion, facts }) => isMember(minion) || findMatches({ ...minion, facts }).length > 0,
+    );
 }
 
 export function toSortedCollections(collections: CollectionRecordsById): CollectionRecord[] {

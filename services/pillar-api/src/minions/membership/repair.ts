@@ -46,7 +46,7 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
   }
 
   return {
-    ask(): void {
+    requestFullCheck(): void {
       isFullCheckRequested = true;
     },
     async run(): Promise<void> {

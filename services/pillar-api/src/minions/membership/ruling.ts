@@ -7,7 +7,7 @@ import { parseRule } from './rule.ts';
 export type RuleSet = {
   hasRules: boolean;
   /** Returns the IDs of the collections whose rule matches, in sorted order. */
-  heldBy(candidate: RuleCandidate): readonly string[];
+  findMatches(candidate: RuleCandidate): readonly string[];
   /** Changes whenever a rule does. */
   mark: string;
 };
@@ -24,5 +24,5 @@ export const getRuleSet = memoizeByCollections((collections): RuleSet => {
     return { id: collection.id, rule };
   });
   const version = withRules.map(({ id, tick }) => `${id}@${tick}`).join();
-  return { hasRules: rules.length > 0, heldBy: createRuleMatcher(rules), mark: version };
+  return { hasRules: rules.length > 0, findMatches: createRuleMatcher(rules), mark: version };
 });

@@ -19,7 +19,7 @@ export async function findRuleMemberships(
   store: Pick<Store, 'listCollections'>,
   candidate: RuleCandidate,
 ): Promise<readonly string[]> {
-  return limitRuleMemberships([], (await readRules(store)).heldBy(candidate));
+  return limitRuleMemberships([], (await readRules(store)).findMatches(candidate));
 }
 
 /**
@@ -31,7 +31,7 @@ export function computeImportedMemberships(
   minion: RuleCandidate & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
-  const matchedIds = [...new Set([...byRule, ...ruleSet.heldBy(minion)])].sort(compareCodePoints);
+  const matchedIds = [...new Set([...byRule, ...ruleSet.findMatches(minion)])].sort(compareCodePoints);
   const joined = limitRuleMemberships(minion.collections, matchedIds);
   return joined.length === 0 ? undefined : joined;
 }
@@ -108,16 +108,16 @@ async function readRules(store: Pick<Store, 'listCollections'>): Promise<RuleSet
   return getRuleSet(await store.listCollections());
 }
 
-/** Returns the rule-based memberships that a minion should have. `held` also has the matches that it can't use. */
+/** Returns the rule-based memberships that a minion should have. `matchedIds` also has the matches that it can't use. */
 export function matchRules(
   { minion, facts }: MinionWithFacts,
   ruleSet: RuleSet,
-): MembershipUpdate & { held: readonly string[] } {
-  const matchedIds = ruleSet.heldBy({ master: minion.master, id: minion.id, facts });
+): MembershipUpdate & { matchedIds: readonly string[] } {
+  const matchedIds = ruleSet.findMatches({ master: minion.master, id: minion.id, facts });
   return {
     minion,
     facts,
-    held: matchedIds,
+    matchedIds,
     collections: limitRuleMemberships(getExplicitCollections(minion), matchedIds),
   };
 }

@@ -26,7 +26,7 @@ test('states are trusted only while generations run and report, and a lost repor
   });
   const refreshWith = async (change: Partial<typeof runner>) => {
     Object.assign(runner, change);
-    await evidence.look(new AbortController().signal);
+    await evidence.refresh(new AbortController().signal);
     return evidence.gap()?.kind;
   };
 

@@ -24,10 +24,10 @@ export type EvidenceGap =
 
 /** Watches whether the stored states of minions can be trusted. */
 export type StateEvidence = {
-  /** Returns the result of the last `look`. */
+  /** Returns the result of the last `refresh`. */
   gap(): EvidenceGap | undefined;
   /** Listing the services takes a second, so this returns early if `signal` is aborted. An outage counts as a gap. */
-  look(signal: AbortSignal): Promise<void>;
+  refresh(signal: AbortSignal): Promise<void>;
 };
 
 type Deps = {
@@ -52,10 +52,10 @@ export function watchEvidence({
   let gap: EvidenceGap | undefined = { kind: 'absent' };
   /** Since when changes have waited while no generation ran, and the last generation at that time. */
   let waiting: { last: string | null; sinceMs: number } | undefined;
-  let unreported: { sinceMs: number; askedMs?: number } | undefined;
+  let unreported: { sinceMs: number; requestedMs?: number } | undefined;
 
   async function findGap(): Promise<EvidenceGap | undefined> {
-    const canKeep = (await store.canKeepEvidence?.()) ?? true;
+    const canKeep = (await store.canStoreEvidence?.()) ?? true;
     const services = await bus.listServices();
     if (!canKeep || isRefused()) {
       // Ask for the missing reports as soon as they can get through.
@@ -87,20 +87,20 @@ export function watchEvidence({
 
   async function requestFullReport(isRunning: boolean): Promise<EvidenceGap> {
     unreported ??= { sinceMs: nowMs() };
-    const { sinceMs, askedMs = Number.NEGATIVE_INFINITY } = unreported;
+    const { sinceMs, requestedMs = Number.NEGATIVE_INFINITY } = unreported;
     // The running generation may be the one that was asked for, and can take minutes in a large estate.
     if (isRunning) return { kind: 'unreported', forMs: 0 };
-    if (nowMs() - askedMs > REQUEST_INTERVAL_MS) {
+    if (nowMs() - requestedMs > REQUEST_INTERVAL_MS) {
       const call = { ...startCall(BUDGET_MS), user: "pillar-api, to learn every minion's state" };
       await bus.request(hooksGenerate, { all: false }, call);
-      unreported = { sinceMs, askedMs: nowMs() };
+      unreported = { sinceMs, requestedMs: nowMs() };
     }
     return { kind: 'unreported', forMs: nowMs() - sinceMs };
   }
 
   return {
     gap: () => gap,
-    async look(signal) {
+    async refresh(signal) {
       const stopped = Promise.withResolvers<EvidenceGap>();
       using _listener = addAbortListener(signal, () => stopped.resolve({ kind: 'absent' }));
       try {

@@ -38,14 +38,7 @@ async function start(ids: readonly string[] = ['web']) {
   };
   const readRow = async (id: string) => (await store.getMinionStates(clock.incarnation, [{ master, id }]))[0];
   const readMaster = async () => (await store.getMasterReports(clock.incarnation, [master]))[0];
-  return {
-    store,
-    clock,
-    report,
-    rowOf: readRow,
-    readMaster,
-    [Symbol.asyncDispose]: () => resources.disposeAsync(),
-  };
+  return { store, clock, report, readRow, readMaster, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 test('a refresh is repeated only if its hook queued every minion, and long lists come in pages', async () => {
@@ -84,7 +77,7 @@ test("a reported failure replaces neither a merger's own reason nor a later succ
   const nowMs = Date.now();
   const fail = async (cause: string, age_ms: number) => {
     await world.report({ at_ms: nowMs, summary: { causes: [], failures: [{ id: 'web', cause, age_ms }] } });
-    return (await world.rowOf('web'))?.reason;
+    return (await world.readRow('web'))?.reason;
   };
   const outcome = { master, id: 'web', at_ms: nowMs - 100_000 };
   await recordMinionEvidence(world.store, {
@@ -100,8 +93,12 @@ test('a minion that is still served after its key was deleted does not become go
   await using world = await start();
   const { store, clock } = world;
   const readGoneAfter = async (nowMs: number, id: string) => {
-    await store.noteMinions({ clock, nowMs, status: { master, host: 'a', keys: { accepted: [{ id }] } } });
-    return (await world.rowOf('web'))?.goneAtMs;
+    await store.recordMinionEvidence({
+      clock,
+      nowMs,
+      status: { master, host: 'a', keys: { accepted: [{ id }] } },
+    });
+    return (await world.readRow('web'))?.goneAtMs;
   };
   assert.deepEqual([await readGoneAfter(1, 'web'), await readGoneAfter(2, 'other')], [undefined, 2]);
   await recordMinionEvidence(store, { outcomes: [{ master, id: 'web', at_ms: 3, clock: 1 }] });
@@ -133,7 +130,7 @@ test('silence counts only while Colonnade can listen, and a working master forge
   nowMs += 8 * 24 * 60 * MINUTE_MS;
   markSilentHosts = watchSilence({ store });
   assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
-  await store.noteMinions({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
+  await store.recordMinionEvidence({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);
   assert.deepEqual(parseMasterHosts(await world.readMaster()).hosts, []);
 });
@@ -141,7 +138,7 @@ test('silence counts only while Colonnade can listen, and a working master forge
 test('a master without keys gets a warning only while it has minions', async () => {
   await using world = await start([]);
   const { store, clock } = world;
-  await store.noteMinions({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
+  await store.recordMinionEvidence({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
   await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
   const fleet = { masters: [master], reports: [await world.readMaster()] };
   const evidence = { store, fleet } as unknown as HealthEvidence;

@@ -20,7 +20,7 @@ export async function handleMasterStatus(
     (await store.findNthMinion(master, { above: page.after, below: page.up_to }, MAX_COMPARED_MINIONS));
   const keys = page && { ...page, up_to: cutoffId ?? page.up_to };
   const outcomes = await findNewFailures(store, incarnation, status);
-  await store.noteMinions({ clock, nowMs, outcomes, status: { ...status, keys } });
+  await store.recordMinionEvidence({ clock, nowMs, outcomes, status: { ...status, keys } });
   const reply = cutoffId === undefined ? {} : { keys_up_to: cutoffId };
   if (summary === undefined) return reply;
   const { rows, next } = await findLost({

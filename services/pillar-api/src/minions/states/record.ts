@@ -17,10 +17,10 @@ export async function readClock(store: Pick<EstateStore, 'snapshot'>) {
 
 /** @throws ColonnadeError `unavailable` */
 export async function recordMinionEvidence(
-  store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
+  store: Pick<EstateStore, 'snapshot' | 'recordMinionEvidence'>,
   notes: Omit<MinionEvidence, 'clock' | 'nowMs'>,
 ): Promise<void> {
-  await store.noteMinions({ ...notes, clock: await readClock(store), nowMs: Date.now() });
+  await store.recordMinionEvidence({ ...notes, clock: await readClock(store), nowMs: Date.now() });
 }
 
 /** The bus endpoints on which mergers and hook-runner report about minions. */
@@ -38,7 +38,7 @@ export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): rea
       await recordMinionEvidence(store, { generation: { id, verdicts, end } });
       return {};
     }),
-  ].map((reportRoute) => ({ ...reportRoute, mayBeRefused: true }));
+  ].map((reportRoute) => ({ ...reportRoute, isOptional: true }));
 }
 
 /**
@@ -47,7 +47,7 @@ export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): rea
  * @throws ColonnadeError `unavailable`
  */
 export async function recordRefusedInventory(
-  store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
+  store: Pick<EstateStore, 'snapshot' | 'recordMinionEvidence'>,
   { principal, error, body }: RequestRefusal,
 ) {
   const at_ms = Date.now();

@@ -44,7 +44,7 @@ export function watchSilence({ store }: { store: EstateStore }) {
       for (const silence of masters.flatMap((master, index) =>
         findSilenceChange(master, reports[index], nowMs),
       ))
-        await store.noteMinions({ clock, nowMs, silence });
+        await store.recordMinionEvidence({ clock, nowMs, silence });
     } catch (error) {
       // Reports cannot be stored either.
       receivingSinceMs = nowMs;

@@ -29,7 +29,7 @@ export type ChangeCheck = {
 export type ChangeCheckDeps = {
   store: Estate['store'];
   references: ReferenceCache;
-  schemas: Pick<SchemaEngine, 'check' | 'faultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
   kms: Pick<Kms, 'listAuthorities'>;
   checkSyntax(records: ChangeOutcome['records']): Promise<void>;
   /** The roles that the settings give to groups and CI jobs. */
@@ -51,7 +51,7 @@ export type ChangeFinding = Pick<ChangeProblem, 'detail'> &
 
 /** Limits what a message tells a caller with scoped roles. A repository's plan shows its effects anyway. */
 export function getVisibleNames({ actor, bulk, records }: CheckSubject): VisiblePillarNames {
-  const readsAll = actor.request?.principal.access.whole.has('estate:read') ?? true;
+  const readsAll = actor.request?.principal.access.estateWide.has('estate:read') ?? true;
   if (readsAll || bulk !== undefined) return undefined;
   return filterByKind(records, 'pillar').flatMap(({ before, after }) =>
     [before?.name ?? [], after?.name ?? []].flat(),

@@ -5,7 +5,7 @@ import { getMarkerTag, getMember, getRecipe, listMarkers, type MarkerTag } from 
 
 /** A plain field with its value, or a key that holds a mapping or a list. `nameKey` is set for one of `NAME_KEYS`. */
 type Trait = { id: string; nameKey?: string | undefined };
-type LabelMatch = { at: number; nameKey: string | undefined };
+type LabelMatch = { index: number; nameKey: string | undefined };
 
 /** These keys are tried first, and then the others in the order in which they are written. */
 export const NAME_KEYS: readonly string[] = ['name', 'id', 'user', 'username', 'path'];
@@ -36,13 +36,17 @@ export function createLabelMatcher(
   const byLabel = new Map<string | undefined, LabelMatch>();
   for (const index of unpaired) {
     const label = traits[index]?.find(({ id }) => holders.get(id)?.length === 1);
-    byLabel.set(label?.id, { at: index, nameKey: label?.nameKey });
+    byLabel.set(label?.id, { index, nameKey: label?.nameKey });
   }
   return (item) => {
     const secrets = collectSecrets(item).intersection(knownSecrets);
     for (const { id } of secrets.size === 0 ? [] : iterateTraits(item)) {
       const match = byLabel.get(id);
-      if (match !== undefined && secretsByItem[match.at]?.isSupersetOf(secrets) && unpaired.delete(match.at))
+      if (
+        match !== undefined &&
+        secretsByItem[match.index]?.isSupersetOf(secrets) &&
+        unpaired.delete(match.index)
+      )
         return match;
     }
     return undefined;

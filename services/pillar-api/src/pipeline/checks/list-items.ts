@@ -42,7 +42,7 @@ export function pairListItems(
     ]),
   );
   return after.map((item, i) => {
-    const index = equalIndexes[i] ?? labelMatches[i]?.at ?? rest.next().value;
+    const index = equalIndexes[i] ?? labelMatches[i]?.index ?? rest.next().value;
     if (index === undefined || index === equalIndexes[i]) return index;
     const others = unnamed.get(labelMatches[i]?.nameKey ?? '') ?? previousTrees;
     return imitatesOtherItem(toFieldTree(item), previousTrees[index] as FieldTree, others, budget)

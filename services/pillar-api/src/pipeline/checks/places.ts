@@ -45,7 +45,7 @@ export async function authorizeSecretPlacement(
   principal: Principal,
   { before, after, isRestored = false, deferred }: PillarChange,
 ): Promise<void> {
-  if (after === undefined || principal.access.whole.has('secret:reveal')) return;
+  if (after === undefined || principal.access.estateWide.has('secret:reveal')) return;
   const move = deferred?.step === 'move' ? deferred : undefined;
   if (move !== undefined && move.carried === undefined) return;
   const carried = new Map(move?.carried);

@@ -44,8 +44,8 @@ export const recipeLimitCheck: ChangeCheck = {
   finds: 'too many recipes for one minion',
   reads: 'minions',
   async run(deps, subject) {
-    for await (const { who, count } of findGainsAbove(LIMITS.recipesPerMinion, deps, subject))
-      if (count > LIMITS.recipesPerMinion) return [buildLimitFinding(who, count)];
+    for await (const { minionLabel, count } of findGainsAbove(LIMITS.recipesPerMinion, deps, subject))
+      if (count > LIMITS.recipesPerMinion) return [buildLimitFinding(minionLabel, count)];
     return [];
   },
 };
@@ -56,12 +56,12 @@ export const certificateCheck: ChangeCheck = {
   reads: 'minions',
   async run(deps, subject) {
     let authorities: readonly Authority[] | undefined;
-    for await (const { who, minion, gained } of findGainsAbove(0, deps, subject)) {
+    for await (const { minionLabel, minion, gained } of findGainsAbove(0, deps, subject)) {
       for (const source of gained.filter(({ recipe }) => recipe.type === 'certificate')) {
         authorities ??= await deps.kms.listAuthorities(startCall(LIST_BUDGET_MS));
         const reason = findSigningProblem(authorities, source, minion);
         if (reason === undefined) continue;
-        const detail = `${who} would get no pillar: ${reason}`;
+        const detail = `${minionLabel} would get no pillar: ${reason}`;
         const summary = `${detail}. Nothing was written`;
         const message = `${summary}. To write anyway, add --force (?force=true)`;
         const error = new ColonnadeError('conflict', message, {
@@ -93,7 +93,7 @@ async function* findGainsAbove(
   const hidesMinions = getVisibleNames(subject) !== undefined;
   await using view = await store.openView();
   for await (const gain of findRecipeGains(view, await readEstateDiff(view, mutations)))
-    yield { ...gain, who: hidesMinions ? 'a minion' : formatMinionKey(gain.minion) };
+    yield { ...gain, minionLabel: hidesMinions ? 'a minion' : formatMinionKey(gain.minion) };
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */

@@ -24,7 +24,7 @@ export const renamedScopeCheck: ChangeCheck = {
       ),
       ...listSignInRoles(),
     ];
-    const canNameHolders = actor.request?.principal.access.whole.has('token:read') === true;
+    const canNameHolders = actor.request?.principal.access.estateWide.has('token:read') === true;
     return [...deleted, ...created].flatMap(({ id, after }) => {
       const holders = new Set(
         scopes.flatMap((scope) => (scope.collections?.includes(id) ? scope.holder : [])),

@@ -58,7 +58,7 @@ export async function authorizeRecordChange(
   const { id: tgtId, master = '' } = record;
   if (ENTRY_POINTS[entryPoint].copiesRecords)
     for (const permission of listCopyPermissions(principal, record))
-      requirePermission(principal.access.whole, permission);
+      requirePermission(principal.access.estateWide, permission);
   switch (record.kind) {
     case 'pillar':
       return await authorizePillar(deps, principal, entryPoint, record);
@@ -75,7 +75,7 @@ export async function authorizeRecordChange(
     case 'template':
       return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
     default:
-      return requirePermission(principal.access.whole, ESTATE_WIDE_PERMISSIONS[record.kind]);
+      return requirePermission(principal.access.estateWide, ESTATE_WIDE_PERMISSIONS[record.kind]);
   }
 }
 
@@ -99,7 +99,7 @@ async function authorizePillar(
 ) {
   const { before, after, isPurged, deferred } = pillar;
   const { saltNames } = ENTRY_POINTS[entryPoint];
-  if (isPurged) requirePermission(principal.access.whole, 'pillar:purge-history');
+  if (isPurged) requirePermission(principal.access.estateWide, 'pillar:purge-history');
   for (const side of [before, after].filter((draft) => draft !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
     if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
@@ -120,13 +120,13 @@ async function authorizeCollection(
   const requireWrite = (tgtId: string) =>
     requirePermissionOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
   if (isRule || (after !== undefined && after.rule !== before?.rule))
-    requirePermission(principal.access.whole, 'minion:write');
+    requirePermission(principal.access.estateWide, 'minion:write');
   // A child inherits its owner.
   if (before === undefined && after && after.parentId === undefined && after.owner !== principal.sub)
     requirePermission(principal.permissions, 'collection:assign-owner');
   await requireWrite(before?.id ?? after?.parentId ?? id);
   if (before === undefined || after === undefined || before.parentId === after.parentId) return;
-  if (after.parentId === undefined) requirePermission(principal.access.whole, 'collection:write');
+  if (after.parentId === undefined) requirePermission(principal.access.estateWide, 'collection:write');
   else await requireWrite(after.parentId);
 }
 

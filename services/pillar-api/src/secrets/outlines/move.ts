@@ -48,7 +48,7 @@ export async function readMoveSources(
   principal: Principal,
   { sources }: DeferredMove,
 ): Promise<(PillarRecord & SecretFieldSource)[]> {
-  requirePermission(principal.access.whole, 'secret:reveal');
+  requirePermission(principal.access.estateWide, 'secret:reveal');
   const sourcePillars: (PillarRecord & SecretFieldSource)[] = [];
   for (const { pid, tick, ids } of sources) {
     const pillar = await store.getPillar(pid);

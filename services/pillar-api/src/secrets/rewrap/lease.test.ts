@@ -92,12 +92,12 @@ describe('the rewrap lease', () => {
         items: items.map(() => ({ ok: true as const, result: {} })),
       }),
     };
-    const telemetry = { rewrapped: () => {}, rewrapFaulty: () => {} };
+    const telemetry = { rewrapped: () => {}, rewrapValueFailed: () => {} };
     // With the clock frozen, steps take no time, so each pause is a full second.
     const nowMs = performance.now();
     t.mock.method(performance, 'now', () => nowMs);
     const timers = t.mock.method(globalThis, 'setTimeout');
-    const deps = { store, kms, events: telemetry, checkLease: lease.check, signal: lease.lost, perSecond: 2 };
+    const deps = { store, kms, telemetry, checkLease: lease.check, signal: lease.lost, perSecond: 2 };
     assert.equal((await rewrapAll(['k1'], PROGRESS, deps)).rewrapped, names.length);
     assert.deepEqual(steps.flat().sort(), names);
     assert.ok(steps.every((step) => step.length <= 2));

@@ -15,7 +15,7 @@ const SAVE_INTERVAL_MS = 1000;
 export type RewrapPassDeps = JobRound & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
   kms: Pick<Kms, 'rewrap' | 'check'>;
-  events: Pick<Telemetry, 'rewrapped' | 'rewrapFaulty'>;
+  telemetry: Pick<Telemetry, 'rewrapped' | 'rewrapValueFailed'>;
   /** The maximum number of values to rewrap per second. */
   perSecond: number;
 };
@@ -41,8 +41,8 @@ export async function rewrapAll(
       deps.checkLease();
       const page = await deps.store.listSealed(kid, { after, limit });
       const { swapped, failed } = await rewrapRows(page.rows, { ...deps, call: startCall(KMS_BUDGET_MS) });
-      deps.events.rewrapped({ swapped, failed: failed.length });
-      for (const failure of failed) deps.events.rewrapFaulty({ ...failure, kid });
+      deps.telemetry.rewrapped({ swapped, failed: failed.length });
+      for (const failure of failed) deps.telemetry.rewrapValueFailed({ ...failure, kid });
       currentProgress = {
         ...currentProgress,
         rewrapped: currentProgress.rewrapped + swapped,

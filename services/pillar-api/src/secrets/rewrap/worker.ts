@@ -68,7 +68,10 @@ type Deps = {
   >;
   kms: Pick<Kms, 'rewrap' | 'check' | 'listKeys'>;
   auditor: Auditor;
-  events: Pick<Telemetry, 'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapLeft' | 'keysReopened'>;
+  telemetry: Pick<
+    Telemetry,
+    'rewrapped' | 'rewrapValueFailed' | 'rewrapEnded' | 'rewrapLeft' | 'barredKeyInUse'
+  >;
   wake(): void;
 };
 
@@ -136,7 +139,7 @@ async function readSettledKey(kms: Deps['kms']): Promise<KmsKey | undefined> {
  */
 async function closeBarredKids(
   key: KmsKey,
-  { store, events }: Pick<Deps, 'store' | 'events'>,
+  { store, telemetry }: Pick<Deps, 'store' | 'telemetry'>,
 ): Promise<void> {
   const barred = listBarredKids(key);
   const closed = await store.readClosedKids();
@@ -146,7 +149,7 @@ async function closeBarredKids(
   } catch (cause) {
     const error = toColonnadeError(cause);
     if (error.code !== 'conflict') throw error;
-    events.keysReopened({ error });
+    telemetry.barredKeyInUse({ error });
   }
 }
 
@@ -156,7 +159,7 @@ async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, dep
   const { store, signal } = deps;
   const usageByKid = await store.countKeyUse();
   const left = countValuesToRewrap(key, usageByKid);
-  deps.events.rewrapLeft({ left });
+  deps.telemetry.rewrapLeft({ left });
   const kid = getActiveKid(key) ?? '';
   const isUnfinished = lastRun !== undefined && lastRun.finishedAtMs === undefined;
   if (!isUnfinished && !isRewrapDue(lastRun, kid, left)) return;
@@ -176,8 +179,8 @@ async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, dep
   const remaining = countValuesToRewrap(key, await store.countKeyUse());
   const finishedRun = { ...run, left: remaining, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
   await store.writeRewrap(finishedRun);
-  deps.events.rewrapLeft({ left: remaining });
-  deps.events.rewrapEnded(finishedRun);
+  deps.telemetry.rewrapLeft({ left: remaining });
+  deps.telemetry.rewrapEnded(finishedRun);
   const annotations = {
     'colonnade/rewrapped': String(finishedRun.rewrapped),
     'colonnade/failed': String(finishedRun.failed),

@@ -26,18 +26,18 @@ function checkCertificate(input: DerReader): void {
   const certificate = input.read(TAG.sequence);
   input.expect(input.isEmpty);
   const tbsCertificate = certificate.read(TAG.sequence);
-  const versionField = tbsCertificate.optional(constructedTag(0));
-  const version = 1n + (versionField?.integer() ?? 0n);
+  const versionField = tbsCertificate.readOptional(constructedTag(0));
+  const version = 1n + (versionField?.readInteger() ?? 0n);
   tbsCertificate.expect(versionField?.isEmpty ?? true);
   assertParsable(version >= 1n && version <= 3n, 'has an unknown version');
-  assertParsable(tbsCertificate.integer() >= 0n, 'has a negative serial number');
+  assertParsable(tbsCertificate.readInteger() >= 0n, 'has a negative serial number');
   const algorithm = tbsCertificate.read(TAG.sequence, 'signature algorithm');
   assertParsable(
     algorithm.rest.equals(certificate.read(TAG.sequence).rest),
     'names two different signature algorithms',
   );
   readAlgorithm(algorithm);
-  certificate.bits();
+  certificate.readBits();
   checkName(tbsCertificate, 'issuer');
   const validity = tbsCertificate.read(TAG.sequence, 'validity period');
   checkTime(validity);
@@ -45,8 +45,8 @@ function checkCertificate(input: DerReader): void {
   checkName(tbsCertificate, 'subject');
   checkPublicKey(tbsCertificate.read(TAG.sequence, 'public key'));
   if (version === 1n) return;
-  for (const uniqueId of [primitiveTag(1), primitiveTag(2)]) tbsCertificate.optional(uniqueId);
-  const extensions = version === 3n ? tbsCertificate.optional(constructedTag(3)) : undefined;
+  for (const uniqueId of [primitiveTag(1), primitiveTag(2)]) tbsCertificate.readOptional(uniqueId);
+  const extensions = version === 3n ? tbsCertificate.readOptional(constructedTag(3)) : undefined;
   if (extensions !== undefined) checkExtensions(extensions.read(TAG.sequence, 'extensions'));
 }
 

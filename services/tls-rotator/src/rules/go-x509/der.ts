@@ -51,7 +51,7 @@ export class DerReader {
     return this.rest[0] === tag;
   }
 
-  any(part = this.#part): { tag: number; body: DerReader } {
+  readAny(part = this.#part): { tag: number; body: DerReader } {
     const { rest } = this;
     const [tag = 0, lengthByte = 0] = rest;
     const lengthSize = lengthByte < 0x80 ? 0 : lengthByte - 0x80;
@@ -66,21 +66,21 @@ export class DerReader {
 
   read(tag: number, part = this.#part): DerReader {
     this.expect(this.isAt(tag));
-    return this.any(part).body;
+    return this.readAny(part).body;
   }
 
-  optional(tag: number): DerReader | undefined {
+  readOptional(tag: number): DerReader | undefined {
     return this.isAt(tag) ? this.read(tag) : undefined;
   }
 
   /** Reads all remaining elements, which must have this tag. */
-  list(tag: number): DerReader[] {
+  readList(tag: number): DerReader[] {
     const items: DerReader[] = [];
     while (!this.isEmpty) items.push(this.read(tag));
     return items;
   }
 
-  integer(tag: number = TAG.integer): bigint {
+  readInteger(tag: number = TAG.integer): bigint {
     const { rest } = this.read(tag);
     this.expect(rest.length > 0);
     const value = BigInt.asIntN(8 * rest.length, BigInt(`0x${rest.toString('hex')}`));
@@ -88,21 +88,21 @@ export class DerReader {
     return value;
   }
 
-  int64(tag: number = TAG.integer): bigint {
-    const value = this.integer(tag);
+  readInt64(tag: number = TAG.integer): bigint {
+    const value = this.readInteger(tag);
     this.expect(BigInt.asIntN(64, value) === value);
     return value;
   }
 
   /** Reads a boolean that is false if omitted. */
-  flag(): boolean {
-    const value = this.optional(TAG.boolean)?.rest.toString('hex') ?? '00';
+  readFlag(): boolean {
+    const value = this.readOptional(TAG.boolean)?.rest.toString('hex') ?? '00';
     this.expect(value === '00' || value === 'ff');
     return value === 'ff';
   }
 
   /** @returns the bytes, and the number of bits at their end that are only padding */
-  bits(): { bytes: Buffer; unused: number } {
+  readBits(): { bytes: Buffer; unused: number } {
     const { rest } = this.read(TAG.bits);
     const [unused = 8] = rest;
     const bytes = rest.subarray(1);
@@ -111,7 +111,7 @@ export class DerReader {
   }
 
   /** Reads an object identifier in dotted form. Go limits its numbers to 31 bits, except in policies. */
-  oid({ isLimited } = { isLimited: true }): string {
+  readOid({ isLimited } = { isLimited: true }): string {
     const numbers: bigint[] = [];
     let partial = 0n;
     for (const byte of this.read(TAG.oid).rest) {

@@ -3,7 +3,7 @@ import { checkAlternativeNames, checkConstraint } from './names.ts';
 
 type Rule = { name: string; neverCritical?: true; check(value: DerReader): void };
 
-const readItems = (value: DerReader, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
+const readItems = (value: DerReader, tag: number = TAG.sequence) => value.read(TAG.sequence).readList(tag);
 
 /** The extensions that Go looks into, by OID. It accepts any contents in the others. */
 const RULES: Readonly<Record<string, Rule>> = {
@@ -12,7 +12,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     neverCritical: true,
     check: (value) => value.read(TAG.octets),
   },
-  '2.5.29.15': { name: 'key usage', check: (value) => value.bits() },
+  '2.5.29.15': { name: 'key usage', check: (value) => value.readBits() },
   '2.5.29.17': {
     name: 'subject alternative names',
     check: (value) => checkAlternativeNames(value.read(TAG.sequence)),
@@ -21,8 +21,8 @@ const RULES: Readonly<Record<string, Rule>> = {
     name: 'basic constraints',
     check(value) {
       const fields = value.read(TAG.sequence);
-      fields.flag();
-      if (fields.isAt(TAG.integer)) assertParsable(fields.int64() >= 0n, 'has a negative path length');
+      fields.readFlag();
+      if (fields.isAt(TAG.integer)) assertParsable(fields.readInt64() >= 0n, 'has a negative path length');
     },
   },
   '2.5.29.30': {
@@ -30,7 +30,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     check(value) {
       const fields = value.read(TAG.sequence);
       const subtrees = [0, 1].flatMap(
-        (number) => fields.optional(constructedTag(number))?.list(TAG.sequence) ?? [],
+        (number) => fields.readOptional(constructedTag(number))?.readList(TAG.sequence) ?? [],
       );
       value.expect(value.isEmpty && fields.isEmpty);
       assertParsable(subtrees.length > 0, 'has empty name constraints');
@@ -41,15 +41,15 @@ const RULES: Readonly<Record<string, Rule>> = {
     name: 'CRL distribution points',
     check(value) {
       for (const point of readItems(value)) {
-        const names = point.optional(constructedTag(0))?.read(constructedTag(0));
-        while (names?.isAt(primitiveTag(6))) names.any();
+        const names = point.readOptional(constructedTag(0))?.read(constructedTag(0));
+        while (names?.isAt(primitiveTag(6))) names.readAny();
       }
     },
   },
   '2.5.29.32': {
     name: 'certificate policies',
     check(value) {
-      const ids = readItems(value).map((policy) => policy.oid({ isLimited: false }));
+      const ids = readItems(value).map((policy) => policy.readOid({ isLimited: false }));
       assertParsable(new Set(ids).size === ids.length, 'lists a certificate policy twice');
     },
   },
@@ -65,30 +65,30 @@ const RULES: Readonly<Record<string, Rule>> = {
   '2.5.29.35': {
     name: 'authority key identifier',
     neverCritical: true,
-    check: (value) => value.read(TAG.sequence).optional(primitiveTag(0)),
+    check: (value) => value.read(TAG.sequence).readOptional(primitiveTag(0)),
   },
   '2.5.29.36': {
     name: 'policy constraints',
     check(value) {
       const fields = value.read(TAG.sequence);
-      for (const tag of [primitiveTag(0), primitiveTag(1)]) if (fields.isAt(tag)) fields.int64(tag);
+      for (const tag of [primitiveTag(0), primitiveTag(1)]) if (fields.isAt(tag)) fields.readInt64(tag);
     },
   },
   '2.5.29.37': {
     name: 'extended key usage',
     check(value) {
       const usages = value.read(TAG.sequence);
-      while (!usages.isEmpty) usages.oid();
+      while (!usages.isEmpty) usages.readOid();
     },
   },
-  '2.5.29.54': { name: 'limit on anyPolicy', check: (value) => value.int64() },
+  '2.5.29.54': { name: 'limit on anyPolicy', check: (value) => value.readInt64() },
   '1.3.6.1.5.5.7.1.1': {
     name: 'authority information access',
     neverCritical: true,
     check(value) {
       for (const access of readItems(value)) {
-        access.oid();
-        access.optional(primitiveTag(6));
+        access.readOid();
+        access.readOptional(primitiveTag(6));
       }
     },
   },
@@ -96,9 +96,9 @@ const RULES: Readonly<Record<string, Rule>> = {
 
 export function checkExtensions(extensions: DerReader): void {
   const seen = new Set<string>();
-  for (const extension of extensions.list(TAG.sequence)) {
-    const id = extension.oid();
-    const isCritical = extension.flag();
+  for (const extension of extensions.readList(TAG.sequence)) {
+    const id = extension.readOid();
+    const isCritical = extension.readFlag();
     const { rest } = extension.read(TAG.octets);
     assertParsable(!seen.has(id), `has the extension ${id} twice`);
     seen.add(id);

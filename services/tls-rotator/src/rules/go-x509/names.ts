@@ -35,10 +35,10 @@ const CONSTRAINTS: Rules = {
 
 /** Checks the subject or the issuer. */
 export function checkName(certificate: DerReader, part: string): void {
-  for (const attributes of certificate.read(TAG.sequence, part).list(TAG.set)) {
-    for (const attribute of attributes.list(TAG.sequence)) {
-      attribute.oid();
-      const { tag, body } = attribute.any();
+  for (const attributes of certificate.read(TAG.sequence, part).readList(TAG.set)) {
+    for (const attribute of attributes.readList(TAG.sequence)) {
+      attribute.readOid();
+      const { tag, body } = attribute.readAny();
       assertParsable(tag in STRING_TYPES, `has an unsupported string type in its ${part}`);
       assertParsable(
         STRING_TYPES[tag]?.(body) === true,
@@ -50,13 +50,13 @@ export function checkName(certificate: DerReader, part: string): void {
 
 export function checkAlternativeNames(names: DerReader): void {
   while (!names.isEmpty) {
-    const { tag, body } = names.any();
+    const { tag, body } = names.readAny();
     assertParsable(ALTERNATIVE_NAMES[tag]?.(body) ?? true, 'has a malformed subject alternative name');
   }
 }
 
 export function checkConstraint(subtree: DerReader): void {
-  const { tag, body } = subtree.any();
+  const { tag, body } = subtree.readAny();
   assertParsable(CONSTRAINTS[tag]?.(body) ?? true, 'has a malformed name constraint');
 }
 

@@ -13,12 +13,15 @@ const UNCOMPRESSED = 4;
 /** The algorithms whose keys Go looks into, by OID. */
 const RULES: Readonly<Record<string, (key: DerReader, parameters: DerReader) => void>> = {
   '1.2.840.113549.1.1.1'(key, parameters) {
-    assertParsable(parameters.optional(TAG.null)?.isEmpty === true, 'has an RSA key without NULL parameters');
+    assertParsable(
+      parameters.readOptional(TAG.null)?.isEmpty === true,
+      'has an RSA key without NULL parameters',
+    );
     const numbers = key.read(TAG.sequence);
-    key.expect(numbers.integer() > 0n && numbers.int64() > 0n);
+    key.expect(numbers.readInteger() > 0n && numbers.readInt64() > 0n);
   },
   '1.2.840.10045.2.1'(key, parameters) {
-    const curve = parameters.isAt(TAG.oid) ? CURVES[parameters.oid()] : undefined;
+    const curve = parameters.isAt(TAG.oid) ? CURVES[parameters.readOid()] : undefined;
     assertParsable(curve !== undefined, 'uses an elliptic curve other than P-224, P-256, P-384 or P-521');
     assertParsable(key.rest[0] === UNCOMPRESSED, 'has a compressed elliptic curve key');
     key.expect(isOnCurve(key.rest, curve));
@@ -26,21 +29,21 @@ const RULES: Readonly<Record<string, (key: DerReader, parameters: DerReader) => 
   '1.3.101.112': (key, parameters) => key.expect(parameters.isEmpty && key.rest.length === 32),
   '1.2.840.10040.4.1'(key, parameters) {
     const numbers = parameters.read(TAG.sequence);
-    key.expect([key, numbers, numbers, numbers].every((reader) => reader.integer() > 0n));
+    key.expect([key, numbers, numbers, numbers].every((reader) => reader.readInteger() > 0n));
   },
 };
 
 /** Reads an algorithm identifier, whose parameters are one element or none. */
 export function readAlgorithm(identifier: DerReader): { id: string; parameters: DerReader } {
-  const id = identifier.oid();
+  const id = identifier.readOid();
   const parameters = new DerReader(identifier.rest, 'algorithm parameters');
-  if (!identifier.isEmpty) identifier.any();
+  if (!identifier.isEmpty) identifier.readAny();
   return { id, parameters };
 }
 
 export function checkPublicKey(info: DerReader): void {
   const { id, parameters } = readAlgorithm(info.read(TAG.sequence));
-  const { bytes, unused } = info.bits();
+  const { bytes, unused } = info.readBits();
   info.expect(unused === 0 || !(id in RULES));
   RULES[id]?.(new DerReader(bytes, 'public key'), parameters);
 }
