@@ -3,11 +3,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { ensureBundle } from '../scripts/bootstrap/bundle.mjs';
+import { startBackgroundBuilds } from './runner/background-builds.ts';
 import { bundleLibraries } from './runner/bundle-libraries.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
-import { startBackgroundBuilds } from './runner/prepare-slow.ts';
 import { runSuite } from './runner/run-suite.ts';
-import { startSharedMongo } from './runner/share-mongo.ts';
+import { startSharedMongo } from './runner/shared-mongo.ts';
 
 const root = path.dirname(import.meta.dirname);
 

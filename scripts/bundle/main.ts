@@ -8,11 +8,11 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.ts';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
-import { buildSbom } from './bill.ts';
 import { DIRECT_IMPORTS_PLUGIN } from './direct-imports.ts';
-import { formatLicenses } from './licences.ts';
+import { formatLicenses } from './licenses.ts';
 import { BUNDLE_OPTIONS, ENGLISH_ONLY_PLUGIN, RELOCATE_PATHS_PLUGIN, wrapForWarmStart } from './options.ts';
 import { dedupePackages, listBundledPackages } from './packages.ts';
+import { buildSbom } from './sbom.ts';
 import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { createModuleGraph } from '../../test/runner/modules.ts';
+import { createModuleGraph } from '../../test/runner/module-graph.ts';
 import { SUITES } from '../../test/runner/options.ts';
 import { selectFiles, TEST_FOLDERS } from '../../test/runner/select-files.ts';
 

@@ -26,7 +26,7 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../../packages/contracts/src/events/service-events.ts';
-import { peerSubject } from '../../packages/contracts/src/health/fitness.ts';
+import { peerSubject } from '../../packages/contracts/src/health/peer-messages.ts';
 import {
   HOOK_HISTORY_PREFIX,
   HOOK_HISTORY_STREAM,

@@ -1,5 +1,5 @@
-import { CHANGE_CHECKS } from '../../services/pillar-api/src/pipeline/checks/list.ts';
-import { ENTRY_POINTS, type EntryPointRules } from '../../services/pillar-api/src/pipeline/doors.ts';
+import { CHANGE_CHECKS } from '../../services/pillar-api/src/pipeline/checks/all-checks.ts';
+import { ENTRY_POINTS, type EntryPointRules } from '../../services/pillar-api/src/pipeline/entry-points.ts';
 import { renderPage, renderTable } from './markdown.ts';
 
 const VERDICT_LABELS = {
@@ -32,7 +32,8 @@ const PROTECTION_NOTES: Readonly<Record<string, string>> = {
 
 function describeCheck(name: string): string {
   const check = CHANGE_CHECKS.find((candidate) => candidate.name === name);
-  if (check === undefined) throw new Error(`doors.ts makes an exception for ${name}, which is not a check`);
+  if (check === undefined)
+    throw new Error(`entry-points.ts makes an exception for ${name}, which is not a check`);
   return check.finds;
 }
 

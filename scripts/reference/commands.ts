@@ -2,7 +2,7 @@ import type { ArgumentSpec, Command } from '../../packages/cli/src/command.ts';
 import { loadCommands } from '../../packages/cli/src/commands.ts';
 import { EXIT, EXIT_MEANING } from '../../packages/cli/src/errors.ts';
 import { ENVIRONMENT_VARIABLES } from '../../packages/cli/src/host/profiles.ts';
-import { HELP_SECTIONS } from '../../packages/cli/src/terminal/tasks.ts';
+import { HELP_SECTIONS } from '../../packages/cli/src/terminal/help-sections.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 const COMMANDS = await loadCommands();

@@ -4,7 +4,7 @@ import {
   HEALTH_CHECKS,
   type HealthCheck,
 } from '../../packages/contracts/src/index.ts';
-import { ALL_CHECKS } from '../../services/pillar-api/src/health/list.ts';
+import { ALL_CHECKS } from '../../services/pillar-api/src/health/all-checks.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 const TIME_UNITS = [

@@ -1,4 +1,4 @@
-import { describeRequest } from '../../packages/audit/src/http/describe.ts';
+import { describeRequest } from '../../packages/audit/src/http/describe-request.ts';
 import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http/roles.ts';
 import { buildInlineOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';

@@ -1,4 +1,4 @@
-import { createAuditTelemetry } from '../../packages/audit/src/event/watch.ts';
+import { createAuditTelemetry } from '../../packages/audit/src/event/telemetry.ts';
 import { createFlows } from '../../packages/service-kit/src/flow.ts';
 import { createMetrics, type Logger, type Metrics } from '../../packages/service-kit/src/telemetry.ts';
 import { createTelemetry as auditSink } from '../../services/audit-sink/src/telemetry.ts';

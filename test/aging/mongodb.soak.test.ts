@@ -1,7 +1,7 @@
 import { test } from 'node:test';
 import { buildStoreEnv, generateDatabaseName, skipWithoutMongod } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { ageThreeYears } from './years.ts';
+import { ageThreeYears } from './age-three-years.ts';
 
 const skip = await skipWithoutMongod();
 

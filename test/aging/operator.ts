@@ -1,6 +1,6 @@
 // An operator who reads `health`, does what it says, and does nothing else.
 import assert from 'node:assert/strict';
-import { sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import { sendOk } from '../../services/pillar-api/test/review-requests.ts';
 import { createHealthClient } from '../support/health.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type AgingClients, CI_TOKEN, readPillar } from './clients.ts';

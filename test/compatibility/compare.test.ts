@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { checkDifferences } from './check-differences.ts';
 import { compareRecordings } from './compare.ts';
-import { checkDifferences } from './judge.ts';
 import type { JsonObject } from './scenario/step.ts';
 
 const diffFields = (before: JsonObject, after: JsonObject) =>

@@ -1,5 +1,5 @@
 // The results of the last release that this version corrects. Empty this list when `LAST_RELEASE` changes.
-import type { CompatibilityException } from './judge.ts';
+import type { CompatibilityException } from './check-differences.ts';
 
 export const EXCEPTIONS: readonly CompatibilityException[] = [
   {

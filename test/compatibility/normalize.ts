@@ -1,7 +1,8 @@
 // Parses a recording, and masks whatever differs between two runs of the same code.
+
+import { listMetricSeries } from './metric-series.ts';
 import type { Recording } from './record.ts';
 import type { Json, JsonObject } from './scenario/step.ts';
-import { listMetricSeries } from './series.ts';
 
 const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/gu, '<time>'],

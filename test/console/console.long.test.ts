@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { createConsoleLink } from '@colonnade/embedded';
 import { parseValue, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { getCliPath } from '../support/bundles.ts';
-import { generateByteExactFiles } from '../support/exact-texts.ts';
+import { generateByteExactFiles } from '../support/byte-exact-files.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';

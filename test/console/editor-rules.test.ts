@@ -8,15 +8,15 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
+import { describeMergeConflicts } from '../../packages/console/app/editor/conflicts.ts';
+import { parseEntry, readFileAsEntry } from '../../packages/console/app/editor/entry.ts';
 import {
   findKeptFields,
   findReorderedLists,
   mergeThreeWay,
   pickChangedFields,
-} from '../../packages/console/app/editor/by-field.ts';
-import { describeMergeConflicts } from '../../packages/console/app/editor/clashes.ts';
-import { parseEntry, readFileAsEntry } from '../../packages/console/app/editor/entry.ts';
-import { hasSuspiciousTag } from '../../packages/console/app/editor/secrecy.ts';
+} from '../../packages/console/app/editor/field-merge.ts';
+import { hasSuspiciousTag } from '../../packages/console/app/editor/secret-detection.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { getCaseCount } from '../support/generated-cases.ts';
 import { fc } from '../support/property.ts';

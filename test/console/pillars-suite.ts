@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { generateByteExactFiles } from '../support/exact-texts.ts';
+import { generateByteExactFiles } from '../support/byte-exact-files.ts';
 import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type ConsoleTab, DESKTOP, findAccessibilityProblems, PHONE, waitUntilLoaded } from './browser.ts';

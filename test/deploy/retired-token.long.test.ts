@@ -31,8 +31,8 @@ import { skipWithoutPrograms } from '../support/programs.ts';
 import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { buildPeopleConfig, signInAs } from './oidc-sign-in.ts';
 import { createOperator, type Operator } from './operator.ts';
-import { buildPeopleConfig, signInAs } from './people.ts';
 
 const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
 const FILES = 'colonnade deploy files out';

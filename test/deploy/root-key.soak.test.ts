@@ -8,8 +8,8 @@ import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { SimulatedHosts } from './hosts.ts';
+import { buildPeopleConfig, signInAs } from './oidc-sign-in.ts';
 import type { Operator } from './operator.ts';
-import { buildPeopleConfig, signInAs } from './people.ts';
 import { assertNoKeyCopy, installTpm, protectWithTpm } from './root-key.ts';
 import { LONG_WAIT, readAuditLog, type Site, skipWithoutSite, startSite } from './site.ts';
 

@@ -4,8 +4,8 @@ import { after, before, describe, test } from 'node:test';
 import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { waitFor } from '../support/wait-for.ts';
 import type { SimulatedHost } from './hosts.ts';
+import { stageRuntimeArchive } from './runtime-archive.ts';
 import { HOOK_LOG, LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
-import { stageRuntimeArchive } from './stock.ts';
 
 const DRY_RUN = 'colonnade deploy apply --dry-run';
 

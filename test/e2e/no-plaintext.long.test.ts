@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { fromPlain, type Value } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { findSecretLeaks, scanFolderForSecrets } from '../support/search-traces.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../support/secret-leaks.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const SECRETS = [

@@ -14,7 +14,7 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { scanFolderForSecrets } from '../support/search-traces.ts';
+import { scanFolderForSecrets } from '../support/secret-leaks.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';

@@ -16,7 +16,7 @@ import { type KekProvider, openValue, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
 import { type KillPoint, killAtEachStep, runKillable } from '../support/die-at.ts';
 import { tempDir } from '../support/temp.ts';
-import { createRewrapKeys, NEW_KID, OLD_KID, rewrapAndClose } from './rewrap-parts.ts';
+import { createRewrapKeys, NEW_KID, OLD_KID, rewrapAndClose } from './rewrap-helpers.ts';
 
 const program = fileURLToPath(new URL('./fixtures/rewrap-act.ts', import.meta.url));
 /** Enough pillars for more than one step of the rewrap, some of them with history. */

@@ -15,8 +15,8 @@ import { ensureVenv } from '../support/python.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { startTestStack } from '../support/stack.ts';
 import { runPageExamples } from '../support/transcript.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient, type EnrolledHost } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient, type EnrolledHost } from './exchange-client.ts';
 
 const run = promisify(execFile);
 const resolveLocal = (file: string) => path.join(import.meta.dirname, file);

@@ -11,8 +11,8 @@ import { createTestAuthority } from '../support/certificates.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
 import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient } from './exchange-client.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 

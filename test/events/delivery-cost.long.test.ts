@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { startTestStack } from '../support/stack.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient } from './exchange-client.ts';
 
 const IDLE_SUBSCRIBERS = 99;
 const EVENTS = 30;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { soakTest } from '../support/soak-test.ts';
 import { startTestStack } from '../support/stack.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient, type EnrolledHost } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient, type EnrolledHost } from './exchange-client.ts';
 
 const world = await startTestStack({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '600' } });
 after(() => world[Symbol.asyncDispose]());

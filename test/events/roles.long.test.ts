@@ -4,8 +4,8 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { startTestStack } from '../support/stack.ts';
 import { startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient } from './exchange-client.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml');
 const world = await startTestStack({

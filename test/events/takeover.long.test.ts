@@ -11,8 +11,8 @@ import { soakTest } from '../support/soak-test.ts';
 import { startTestStack } from '../support/stack.ts';
 import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './patience.ts';
-import { createExchangeTestClient } from './world.ts';
+import { eventually } from './eventually.ts';
+import { createExchangeTestClient } from './exchange-client.ts';
 
 const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };
 const NAMES = Array.from({ length: 100 }, (_, index) => `reader-${index}`);

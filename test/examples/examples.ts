@@ -14,7 +14,7 @@ function classifyExample(example: string) {
 
 /**
  * A command that sends a single request needs no other test, so the long run uses its first example.
- * packages/cli/test/table.test.ts lists the tests for the other commands. The soak run uses all examples.
+ * packages/cli/test/command-table.test.ts lists the tests for the other commands. The soak run uses all examples.
  */
 const selectedExamples = COMMANDS.flatMap(({ examples, calls }) =>
   examples

@@ -69,15 +69,13 @@ export async function startSaltBox(resources: AsyncDisposableStack): Promise<str
     .insertOne({ ...pillarKey, value: 1, is_secret: false, created_by: 'ann' });
   const saltBox = client.db('saltbox');
   const root = await saltBox.collection('minion_collections').insertOne({ slug: 'root', query: {} });
-  await saltBox
-    .collection('pillars')
-    .insertOne({
-      ...pillarKey,
-      tgt_id: root.insertedId,
-      value: 1,
-      is_secret: false,
-      created_by: { sub: 'ann' },
-    });
+  await saltBox.collection('pillars').insertOne({
+    ...pillarKey,
+    tgt_id: root.insertedId,
+    value: 1,
+    is_secret: false,
+    created_by: { sub: 'ann' },
+  });
   return url;
 }
 

@@ -19,7 +19,7 @@ import type { NatsUserPermissions } from '../support/nats-operator.ts';
 import { startTestNats } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { startCompanyMongo, startCompanyNats, startCompanyRedis } from './company.ts';
+import { startCompanyMongo, startCompanyNats, startCompanyRedis } from './company-servers.ts';
 
 type Env = Record<string, string>;
 

@@ -1,4 +1,4 @@
-import { testSustainedFaults } from './health.ts';
+import { testSustainedFaults } from './sustained-faults.ts';
 
 testSustainedFaults([
   { kind: 'obstruct', target: 'policies' },

@@ -20,18 +20,18 @@ import { generateDatabaseName } from '../support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import type { HealthApi } from './checks/health.ts';
-import type { Degradation } from './cluster/half-broken.ts';
+import type { Degradation } from './cluster/degradations.ts';
 import { waitUntilReady } from './cluster/replicas.ts';
 import { openProxyLink, type ProxyLink } from './link.ts';
+import { addObserverUser, connectNatsObserver } from './nats-observer.ts';
 import type { FaultTargets } from './schedule.ts';
-import { addObserverUser, connectNatsObserver } from './witness.ts';
 import {
   type BackgroundClient,
   createPublisher,
   type Obstacle,
   startAuditReceiver,
-} from './workload/bystanders.ts';
-import { createGuardedMinion, GUARDED_MASTER } from './workload/guarded.ts';
+} from './workload/background-clients.ts';
+import { createGuardedMinion, GUARDED_MASTER } from './workload/guarded-minion.ts';
 import { HTTP_TIMEOUT_MS } from './workload/http.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';

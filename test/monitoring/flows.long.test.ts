@@ -9,7 +9,7 @@ import { after, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
 import { browserSkipReason, launchBrowser, openTab } from '../console/browser.ts';
-import { createExchangeTestClient } from '../events/world.ts';
+import { createExchangeTestClient } from '../events/exchange-client.ts';
 import { getCliPath } from '../support/bundles.ts';
 import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
 import { createHealthClient } from '../support/health.ts';

@@ -11,7 +11,7 @@ import {
   propose,
   sendAs,
   sendOk,
-} from '../../services/pillar-api/test/reviewers.ts';
+} from '../../services/pillar-api/test/review-requests.ts';
 import { createFaultyHost } from '../support/faulty-host.ts';
 import { createHealthClient } from '../support/health.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';

@@ -26,12 +26,12 @@ import {
 } from '@colonnade/embedded';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
+import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-usage.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, parseTlsServers } from '../../packages/service-kit/src/vitals.ts';
 import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
-import { createExchangeTestClient } from '../events/world.ts';
+import { createExchangeTestClient } from '../events/exchange-client.ts';
 import { getCliPath } from '../support/bundles.ts';
 import { createHealthClient } from '../support/health.ts';
 import { startTestNats } from '../support/servers.ts';

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BRIDGE_FIELD, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
 import { Redis } from 'ioredis';
-import { type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import { type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/review-requests.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
 import { createFaultyHost } from '../support/faulty-host.ts';
 import { createHealthClient } from '../support/health.ts';

@@ -15,7 +15,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../../services/pillar-api/test/reviewers.ts';
+} from '../../services/pillar-api/test/review-requests.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
 import { createHealthClient } from '../support/health.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';

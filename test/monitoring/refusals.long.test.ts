@@ -3,7 +3,12 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import { IF_MATCH_ANY, type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import {
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '../../services/pillar-api/test/review-requests.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
 import { createHealthClient } from '../support/health.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';

@@ -9,8 +9,8 @@ import {
   IF_MATCH_ANY,
   type JsonRow,
   sendOk,
-} from '../../services/pillar-api/test/reviewers.ts';
-import { seedFleetHistory } from '../support/fleet-past.ts';
+} from '../../services/pillar-api/test/review-requests.ts';
+import { seedFleetHistory } from '../support/fleet-history.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

@@ -1,5 +1,5 @@
 // Most everyday files take longer to load their modules than to run their tests, so neighbors share a process.
-import type { ModuleGraph } from './modules.ts';
+import type { ModuleGraph } from './module-graph.ts';
 import { isLongTestFile, isSoakTestFile } from './select-files.ts';
 
 /** Matches code that changes its process in a way that a later file could notice. */

@@ -1,7 +1,7 @@
 // Decides which of the selected files a run takes on, and how long each of them should take.
 import { digestChanges, readCommittedResults, readVersion } from './checkout.ts';
 import { groupFiles } from './groups.ts';
-import { createModuleGraph } from './modules.ts';
+import { createModuleGraph } from './module-graph.ts';
 import type { RunOptions, Shard, Suite } from './options.ts';
 import {
   findReleaseBlocker,

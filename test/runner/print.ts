@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { CpuUsage } from './machine.ts';
+import type { CpuUsage } from './cpu-usage.ts';
 import type { FileResult, Tally } from './tally.ts';
 
 /** The number of output lines to show for a failed file. */

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ReportProgress } from '@colonnade/embedded/servers';
 import { seed as usualSeed } from '../support/seed.ts';
-import { trackCpuUsage } from './machine.ts';
+import { trackCpuUsage } from './cpu-usage.ts';
 import { parseRunOptions, type RunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';
 import { planRun } from './plan.ts';

@@ -2,7 +2,7 @@
 // it.
 import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { trackCpuUsage } from './machine.ts';
+import { trackCpuUsage } from './cpu-usage.ts';
 
 const SAMPLE_MS = 500;
 /** Start another file when the running ones leave at least this fraction of a core idle. */

@@ -1,6 +1,6 @@
 import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { createModuleGraph, type ModuleGraph } from './modules.ts';
+import { createModuleGraph, type ModuleGraph } from './module-graph.ts';
 import type { RunOptions } from './options.ts';
 
 export const TEST_FOLDERS = ['infra', 'packages', 'scripts', 'services', 'test'];

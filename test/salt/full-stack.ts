@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { getCliPath } from '../support/bundles.ts';
-import { generateByteExactFiles } from '../support/exact-texts.ts';
+import { generateByteExactFiles } from '../support/byte-exact-files.ts';
 import { skipWithoutSalt } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';

@@ -10,7 +10,7 @@ import {
   type SaltResult,
   startSalt,
 } from '../support/salt.ts';
-import { findSecretLeaks } from '../support/search-traces.ts';
+import { findSecretLeaks } from '../support/secret-leaks.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /** The bridge's address, and the credentials that a Salt master uses for it. */

@@ -19,8 +19,8 @@ import {
   SERVICES,
   startReplicas,
 } from '../faults/cluster/replicas.ts';
+import { addObserverUser, connectNatsObserver } from '../faults/nats-observer.ts';
 import type { ObservedSystem } from '../faults/system.ts';
-import { addObserverUser, connectNatsObserver } from '../faults/witness.ts';
 import { startTestNats, startTestRedis } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 

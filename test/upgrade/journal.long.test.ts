@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import type * as Facts from '../../services/tls-rotator/src/rules/node-facts.ts';
-import type * as Machine from '../../services/tls-rotator/src/rules/node-machine.ts';
+import type * as Machine from '../../services/tls-rotator/src/rules/node-state-machine.ts';
 import { ModelNode } from '../../services/tls-rotator/test/model-node.ts';
 import { installRelease, LAST_RELEASE } from './release.ts';
 
@@ -26,7 +26,7 @@ async function runUntilAction(
   lastAction: string,
 ): Promise<string[]> {
   const rules = path.join(root, 'services/tls-rotator/src/rules');
-  const { chooseNextAction }: typeof Machine = await import(path.join(rules, 'node-machine.ts'));
+  const { chooseNextAction }: typeof Machine = await import(path.join(rules, 'node-state-machine.ts'));
   const { parseJournal }: typeof Facts = await import(path.join(rules, 'node-facts.ts'));
   const actions: string[] = [];
   while (actions.at(-1) !== lastAction) {

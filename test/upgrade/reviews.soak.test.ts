@@ -17,7 +17,7 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from '../../services/pillar-api/test/reviewers.ts';
+} from '../../services/pillar-api/test/review-requests.ts';
 import {
   assertProblem,
   sendPlain,

@@ -14,7 +14,7 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
 import { installRelease } from './release.ts';
-import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './tour.ts';
+import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './smoke-checks.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());

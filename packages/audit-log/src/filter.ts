@@ -6,7 +6,7 @@ import {
 } from '@colonnade/audit/policy';
 import { AUDIT_FLOOR } from '@colonnade/contracts';
 import { parseValue, toCanonicalBytes, type ValueObject } from '@colonnade/value';
-import { type EventParseResult, type ParsedEvent, parseAuditEvent } from './read-message.ts';
+import { type EventParseResult, type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 
 /**
  * Chooses the level at which a backend receives an event. `None` drops the event, and a lower level than the event's

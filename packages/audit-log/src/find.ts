@@ -4,8 +4,8 @@ import { getLogFileNames, listReadableLogParts } from './files.ts';
 import type { JournalRecord } from './journal.ts';
 import { isPartOlderThan, readLatestTimes } from './latest-times.ts';
 import { findOldLines } from './old-lines.ts';
-import { type ParsedEvent, parseAuditEvent } from './read-message.ts';
-import { readVerifiedLines, type SequenceRange, type SkippedLines } from './vouched.ts';
+import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
+import { readVerifiedLines, type SequenceRange, type SkippedLines } from './verified-lines.ts';
 
 /** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
 export type AuditLogQuery = {

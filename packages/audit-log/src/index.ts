@@ -29,14 +29,14 @@ export {
 } from './journal.ts';
 export { completeLatestTimes } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
-export { readLastStoredMs } from './position.ts';
 export {
   type EventParseResult,
   type ParsedEvent,
   parseAuditEvent,
   parseAuditMessage,
   sliceEventListItems,
-} from './read-message.ts';
+} from './parse-message.ts';
+export { readLastStoredMs } from './position.ts';
 export { isRecurringWrite } from './recurring.ts';
 export {
   appendStretch,
@@ -44,7 +44,7 @@ export {
   type RoutineStretch,
   recordStretches,
   type StretchCache,
-} from './stretches.ts';
+} from './routine-stretches.ts';
 export {
   canSkipRoutineEvents,
   getEventNotes,
@@ -55,8 +55,8 @@ export {
   isFinalEvent,
   isRoutineEvent,
   summarizeEvent,
-} from './summarise.ts';
+} from './summarize.ts';
 export type { ChainPoint, ChainViolation, LogPoint, LogVerification } from './verification.ts';
+export type { SequenceRange, SkippedLines } from './verified-lines.ts';
+export { compareWithJournal, findMissingSequences } from './verified-lines.ts';
 export { verifyLog } from './verify.ts';
-export type { SequenceRange, SkippedLines } from './vouched.ts';
-export { compareWithJournal, findMissingSequences } from './vouched.ts';

@@ -8,7 +8,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { getLogFileNames } from './files.ts';
 import { CHAIN_START, computeNextHead, formatHeader, formatRecord, JOURNAL_FORMAT } from './journal.ts';
 import { findNewestEvents } from './newest-first.ts';
-import type { ParsedEvent } from './read-message.ts';
+import type { ParsedEvent } from './parse-message.ts';
 
 const pick = ({ auditID }: ParsedEvent) => Number(auditID);
 

@@ -5,13 +5,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
 import { type LogPart, listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
 import { computeNextHead, type JournalRecord, parseRecord } from './journal.ts';
+import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import {
   findJournalLocation,
   findStreamPosition,
   hasReachedPosition,
   type JournalLocation,
 } from './position.ts';
-import { type ParsedEvent, parseAuditEvent } from './read-message.ts';
 import {
   appendStretch,
   type FileStretches,
@@ -20,7 +20,7 @@ import {
   pickEarlierTimestamp,
   type RoutineStretch,
   type StretchCache,
-} from './stretches.ts';
+} from './routine-stretches.ts';
 
 /** How many bytes of a journal are read at a time (about 1,200 records). */
 const BLOCK_BYTES = 128 * 1024;

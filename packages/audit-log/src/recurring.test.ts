@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ParsedEvent } from './read-message.ts';
+import type { ParsedEvent } from './parse-message.ts';
 import { isRecurringWrite } from './recurring.ts';
 
 const CLUSTER = { 'colonnade/cluster': 'prod' };

@@ -1,5 +1,5 @@
-import type { ParsedEvent } from './read-message.ts';
-import { getEventOrigin, isUnchanged, summarizeEvent } from './summarise.ts';
+import type { ParsedEvent } from './parse-message.ts';
+import { getEventOrigin, isUnchanged, summarizeEvent } from './summarize.ts';
 
 /** Workloads make these requests all day, and none of them changes the estate. */
 const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([

@@ -1,5 +1,5 @@
 import type { JournalHeader, JournalRecord } from './journal.ts';
-import { parseAuditEvent } from './read-message.ts';
+import { parseAuditEvent } from './parse-message.ts';
 import type { ChainPoint } from './verification.ts';
 
 /** Checks that a file continues the previous one: the heads match, and no sequence number is skipped. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sliceEventListItems } from './read-message.ts';
+import { sliceEventListItems } from './parse-message.ts';
 
 const cases: [string, string[]][] = [
   ['{"items":[]}', []],

@@ -1,6 +1,6 @@
 export { type SizeLimits, splitIntoBatches, truncateToLimit, type WebhookEvent } from './batch.ts';
 export { readKubeconfig } from './kubeconfig.ts';
-export { createThrottle } from './pace.ts';
-export { createReloadingWebhookClient, type ReloadingWebhookClient } from './reloading-poster.ts';
+export { createThrottle } from './pacing.ts';
+export { createReloadingWebhookClient, type ReloadingWebhookClient } from './reloading-client.ts';
 export { createListSender, type SendList, type SendOptions } from './send.ts';
 export { truncateEvent } from './truncate.ts';

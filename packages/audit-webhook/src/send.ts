@@ -1,9 +1,9 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { buildEventListBody, type WebhookEvent } from './batch.ts';
-import type { Throttle } from './pace.ts';
-import { computeRetryDelayMs } from './pace.ts';
-import type { WebhookResponse } from './post.ts';
+import type { Throttle } from './pacing.ts';
+import { computeRetryDelayMs } from './pacing.ts';
+import type { WebhookResponse } from './webhook-client.ts';
 
 /** The result of sending a list. Every event was delivered, except for those that the webhook permanently rejected. */
 export type SendResult<T extends WebhookEvent> = { refused: { item: T; status: number }[] };

@@ -9,7 +9,7 @@ import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { createReloadingWebhookClient } from '../src/reloading-poster.ts';
+import { createReloadingWebhookClient } from '../src/reloading-client.ts';
 
 const FILE_COUNT = 300;
 /**

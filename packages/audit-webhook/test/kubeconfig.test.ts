@@ -12,8 +12,8 @@ import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { readKubeconfig } from '../src/kubeconfig.ts';
-import { createWebhookClient } from '../src/post.ts';
-import { createReloadingWebhookClient } from '../src/reloading-poster.ts';
+import { createReloadingWebhookClient } from '../src/reloading-client.ts';
+import { createWebhookClient } from '../src/webhook-client.ts';
 
 const skip = skipWithoutPrograms('openssl');
 

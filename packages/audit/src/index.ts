@@ -15,7 +15,7 @@ export {
 } from './event/merge-record.ts';
 export type { AuditOutcome, AuditRequest, AuditUser } from './event/request.ts';
 export { buildPillarRef, type PillarRefFields, toAuditAttributes } from './event/request.ts';
-export { type AuditTelemetry, createAuditTelemetry } from './event/watch.ts';
+export { type AuditTelemetry, createAuditTelemetry } from './event/telemetry.ts';
 export * from './http/index.ts';
 export {
   auditPolicySettings,

@@ -10,7 +10,7 @@ import {
   trueOrFalse,
 } from '@colonnade/service-kit';
 import { type AuditRecorder, createAuditor } from './event/auditor.ts';
-import { type AuditTelemetry, createAuditTelemetry } from './event/watch.ts';
+import { type AuditTelemetry, createAuditTelemetry } from './event/telemetry.ts';
 import { AUDIT_MODES } from './http/record.ts';
 import { openPolicySource } from './policy/source.ts';
 

@@ -16,7 +16,7 @@ import { parseValue, type Value } from '@colonnade/value';
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify';
 import { z } from 'zod';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import type { AuditTelemetry } from '../src/event/watch.ts';
+import type { AuditTelemetry } from '../src/event/telemetry.ts';
 import {
   type AuditMode,
   type AuditPlugin,

@@ -5,7 +5,7 @@ import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { createAuthenticator } from './nkey.ts';
-import { PING_SETTINGS } from './pings.ts';
+import { PING_SETTINGS } from './ping-settings.ts';
 import { withIdentityCheck } from './server-identity.ts';
 import { orderServers, parseServer } from './server-order.ts';
 

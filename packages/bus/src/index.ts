@@ -1,3 +1,4 @@
+export { findStalledStreams } from './ack-tracker.ts';
 export { type Bus, connectBus } from './bus.ts';
 export { createBusChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
@@ -31,7 +32,7 @@ export {
 } from './nats-config.ts';
 export { createUserNkey, getPublicKeys, readUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
-export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './pings.ts';
+export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './ping-settings.ts';
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
@@ -46,6 +47,5 @@ export { createRoute, type Route, type RunningBusService, type ServiceDescriptio
 export { withIdentityCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
-export { findStalledStreams } from './unanswered.ts';
 export { collectVitals } from './vitals.ts';
 export { isNoResponders, isNotPermitted, isTimeout } from './wire-error.ts';

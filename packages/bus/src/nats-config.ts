@@ -1,5 +1,5 @@
 import { BUS_USERS, type BusUser, getBusPermissions, LIMITS } from '@colonnade/contracts';
-import { SERVER_PING_CONFIG } from './pings.ts';
+import { SERVER_PING_CONFIG } from './ping-settings.ts';
 
 type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof getBusPermissions> };
 

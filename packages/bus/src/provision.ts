@@ -25,6 +25,7 @@ import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
 import { checkProvisioningRequirements, checkServer, explainNoAccess } from './requirements/check.ts';
 import { explainLimitError } from './requirements/limits.ts';
+import { retryWhileLeaderless } from './retry-while-leaderless.ts';
 import {
   buildConsumerConfig,
   computeDesiredStreams,
@@ -32,7 +33,6 @@ import {
   type ExistingStreams,
   type StreamSettings,
 } from './streams.ts';
-import { retryWhileLeaderless } from './until-led.ts';
 
 /** One difference between the actual and the desired configuration. */
 export type StreamChange = {

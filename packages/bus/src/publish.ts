@@ -2,7 +2,7 @@ import { type CallContext, ColonnadeError, LIMITS, remainingMs } from '@colonnad
 import type { JetStreamClient } from '@nats-io/jetstream';
 import type { MsgHdrs, NatsConnection } from '@nats-io/transport-node';
 import { explainMaxPayload } from './max-payload.ts';
-import { type PublishResult, publishWithRetry } from './publish-until-answered.ts';
+import { type PublishResult, publishWithRetry } from './publish-with-retry.ts';
 import { createTracedHeaders } from './traced-headers.ts';
 import { fromNatsError } from './wire-error.ts';
 

@@ -10,7 +10,7 @@ import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { createOwnerCheck } from './ownership.ts';
-import { createPendingPull, type PendingPull, type PullResult } from './pull-wait.ts';
+import { createPendingPull, type PendingPull, type PullResult } from './pending-pull.ts';
 import { fromNatsError } from './wire-error.ts';
 
 /** A message delivered to a durable consumer. */

@@ -13,6 +13,8 @@ import type { ValueObject } from '@colonnade/value';
 import type { ArgumentSpec, Arguments, Command, OptionSpec, Options } from './command.ts';
 import { createAndShowToken, SAVE_OPTION } from './host/token-files.ts';
 import type { Session } from './session.ts';
+import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
+import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
 import {
   type Columns,
   getAllFields,
@@ -22,9 +24,7 @@ import {
   showList,
   showResult,
   showResultWithWarnings,
-} from './terminal/answers.ts';
-import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
-import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
+} from './terminal/results.ts';
 
 export const IF_MATCH_OPTION = {
   'if-match': {

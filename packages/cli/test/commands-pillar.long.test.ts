@@ -1,9 +1,9 @@
 import { after, before, describe } from 'node:test';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { testTerminalOutput } from './answers.ts';
 import { testOutlines } from './outlines.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
 import { createBundledCli, getStackEnv, type TestCli, testSteps } from './support.ts';
+import { testTerminalOutput } from './terminal-output.ts';
 
 describe('pillar commands', () => {
   let stack: TestStack;

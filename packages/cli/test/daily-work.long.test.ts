@@ -5,7 +5,7 @@ import http from 'node:http';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { valueToYaml } from '@colonnade/value';
-import { generateByteExactFiles } from '../../../test/support/exact-texts.ts';
+import { generateByteExactFiles } from '../../../test/support/byte-exact-files.ts';
 import { startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { formatCsvLine } from '../src/terminal/csv.ts';

@@ -13,7 +13,7 @@ import type { CommandContext } from '../../../test/support/terminal.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { installRelease, LAST_RELEASE } from '../../../test/upgrade/release.ts';
 import { runAsOnTerminal, runInProcess } from './in-process.ts';
-import { type ReplayProxy, startReplayProxy } from './replay.ts';
+import { type ReplayProxy, startReplayProxy } from './replay-proxy.ts';
 import { SCREENS } from './screens.ts';
 import { getStackEnv, writePrivateFile } from './support.ts';
 

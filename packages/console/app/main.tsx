@@ -1,9 +1,9 @@
 import { render } from 'preact';
-import { subscribeToChanges } from './api/live.ts';
+import { subscribeToChanges } from './api/change-stream.ts';
 import { setUpDraftPersistence } from './editor/drafts.ts';
 import { App } from './frame/app.tsx';
 import { signInAtStart, signInByLink } from './frame/sign-in.tsx';
-import { escapeAllText } from './lib/visible.ts';
+import { escapeAllText } from './lib/escape-text.ts';
 
 escapeAllText();
 await signInAtStart();

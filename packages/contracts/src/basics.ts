@@ -1,6 +1,7 @@
 // Errors, limits and names, without the message schemas. Worker threads that import only this start much faster.
 
 export * from './bridge/id-order.ts';
+export * from './clock-jumps.ts';
 export * from './errors.ts';
 export * from './limits.ts';
 export * from './names.ts';
@@ -9,4 +10,3 @@ export * from './pillars/pillarenv.ts';
 export * from './pillars/secret-order.ts';
 export * from './pillars/stored-outline.ts';
 export * from './pillars/task-states.ts';
-export * from './wrong-date.ts';

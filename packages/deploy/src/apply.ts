@@ -1,10 +1,11 @@
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
-import { adviseOnCaRotation } from './former-authorities.ts';
+import { adviseOnCaRotation } from './ca-rotation.ts';
+import { writeClientConfigs } from './client-configs.ts';
 import { dropHost, wasServerHost } from './hosts/drop.ts';
 import { getRuntime, STARTED_DIR, uninstallInstance } from './hosts/install.ts';
 import { listSurplusInstances } from './hosts/installed.ts';
-import { adviseOnMissingHosts } from './hosts/missing.ts';
+import { adviseOnMissingHosts } from './hosts/missing-hosts.ts';
 import { prepareHosts, preparePrograms, prepareSecrets } from './hosts/prepare.ts';
 import { runOnHost } from './hosts/shell.ts';
 import {
@@ -18,21 +19,20 @@ import {
 } from './installation.ts';
 import { verifyNewIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
-import { writeClientConfigs } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { renewSecrets } from './renew.ts';
-import { deleteRetiredAdminToken } from './retirement.ts';
 import { retry } from './retry.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
+import { requireExternalMongodbUsers } from './servers/external-mongodb.ts';
 import { callApi, findApiUrl } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
-import { requireExternalMongodbUsers } from './servers/outside-mongodb.ts';
 import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { addSpareHost } from './servers/spare.ts';
+import { deleteRetiredAdminToken } from './token-retirement.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
 const PART_BY_SHARED_SECRET: Readonly<Record<string, Part>> = {

@@ -1,7 +1,7 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { isGeneratedCa } from './certificates.ts';
-import { EXTERNAL_MONGODB_CA_FILE } from './config/outside-mongodb.ts';
+import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
 import { listMasterIds } from './config/redis.ts';
 import { CLIENT_SECRET_FILE, DOCTOR_KEY } from './config/sign-in.ts';
 import {

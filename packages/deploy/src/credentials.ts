@@ -3,7 +3,7 @@ import { readUserNkey } from '@colonnade/bus';
 import { DOCTOR_RULE } from '@colonnade/contracts';
 import { derivePublicKey } from '@colonnade/identity';
 import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
-import { EXTERNAL_MONGODB_CA_FILE } from './config/outside-mongodb.ts';
+import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
 import { DOCTOR_KEY, parseSignInFileIfRetired } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';

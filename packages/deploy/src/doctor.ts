@@ -4,16 +4,17 @@ import { checkStreamUsage } from '@colonnade/bus/judge-streams';
 import { formatQuantity, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';
-import { checkBridgeKeys } from './bridge-key-uses.ts';
+import { checkBridgeKeys } from './bridge-key-usage.ts';
 import { checkCertificates, readHostCertificates } from './certificate-files.ts';
 import { daysUntil } from './certificates.ts';
 import { ensureDoctorKey } from './config/sign-in.ts';
+import { type DoctorFinding, runCheck, withDuration } from './doctor-finding.ts';
 import { listHealthProblems } from './health-problems.ts';
 import { checkClock, checkDisk, checkFilePermissions, checkSwap } from './hosts/checks.ts';
+import { checkConnectivity } from './hosts/connectivity.ts';
 import { checkStandbys, compareHooks } from './hosts/hooks.ts';
 import { isRunning, readLog } from './hosts/install.ts';
-import { findMissingHosts } from './hosts/missing.ts';
-import { checkConnectivity } from './hosts/paths.ts';
+import { findMissingHosts } from './hosts/missing-hosts.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -26,18 +27,17 @@ import {
 } from './installation.ts';
 import { checkIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
-import { type DoctorFinding, runCheck, withDuration } from './look.ts';
 import { isNats } from './parts.ts';
 import { checkSealing } from './plain-masters.ts';
-import { checkProtector } from './root-key/examine.ts';
+import { checkProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
+import { checkExternalMongodb } from './servers/external-mongodb.ts';
 import { fetchAllPages, findApiUrl } from './servers/http.ts';
 import { checkNatsStorage, checkNatsVersion, listAllStreams, listCurrentReplicas } from './servers/nats.ts';
-import { checkExternalMongodb } from './servers/outside-mongodb.ts';
 import { probeInstance } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { getErrorMessage } from './text.ts';
-import { checkTokenLifetimes, type ListedToken } from './token-cap.ts';
+import { checkTokenLifetimes, type ListedToken } from './token-lifetimes.ts';
 
 type Master = { id: string; token_ids: string[] };
 

@@ -1,6 +1,6 @@
 import { describeHealthProblem, type HealthReport } from '@colonnade/contracts';
+import type { DoctorFinding } from './doctor-finding.ts';
 import type { Installation } from './installation.ts';
-import type { DoctorFinding } from './look.ts';
 import { callApi } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type DeployConfig, readDeployConfig } from './description.ts';
+import { type DeployConfig, readDeployConfig } from './deploy-config.ts';
 import {
   EVENTS_WORKLOAD,
   isService,

@@ -9,12 +9,12 @@ import { listIssuers } from '@colonnade/identity';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { buildServiceFiles } from './config/services.ts';
 import { parseSignInFile } from './config/sign-in.ts';
+import { type DoctorFinding, runCheck } from './doctor-finding.ts';
 import { runTrial } from './hosts/install.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
 import { markNewHosts } from './hosts/prepare.ts';
 import { type Release, uploadRelease } from './hosts/release.ts';
 import { filterReachable, type Installation, listHosts } from './installation.ts';
-import { type DoctorFinding, runCheck } from './look.ts';
 import { callApi } from './servers/http.ts';
 import { getErrorMessage, shellQuote } from './text.ts';
 

@@ -1,9 +1,9 @@
 // After the CA changes, a master that still has the old `ca.crt` rejects every newly issued certificate.
 import { X509Certificate } from 'node:crypto';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
+import { listIssuedByPreviousCas } from './ca-rotation.ts';
 import { isCertificateDue } from './certificates.ts';
 import { getBridgeCertificateSpec, listMasterIds } from './config/redis.ts';
-import { listIssuedByPreviousCas } from './former-authorities.ts';
 import { type Installation, listInstances } from './installation.ts';
 
 const listCaFingerprints = (pem: string): string[] =>

@@ -13,7 +13,7 @@ import { BRIDGE_NAME, buildRedisAclLines } from './config/redis.ts';
 import type { InstalledCredential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { readInstalled } from './hosts/installed.ts';
-import { adviseOnMissingHosts, recordMissingHosts } from './hosts/missing.ts';
+import { adviseOnMissingHosts, recordMissingHosts } from './hosts/missing-hosts.ts';
 import {
   filterReachable,
   type Installation,

@@ -1,5 +1,5 @@
+import type { DoctorFinding } from './doctor-finding.ts';
 import { filterReachable, type Installation, listInstances } from './installation.ts';
-import type { DoctorFinding } from './look.ts';
 import { fetchMetrics } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 

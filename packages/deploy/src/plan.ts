@@ -2,10 +2,10 @@
 
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { listMastersLosingKey } from './bridge-key-uses.ts';
+import { listMastersLosingKey } from './bridge-key-usage.ts';
+import { requireLastStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
-import { keepKnownAddresses } from './config/host-names.ts';
-import { requireLastStepApplied } from './former-authorities.ts';
+import { keepKnownAddresses } from './config/hosts-file.ts';
 import { checkAuditRoles } from './hosts/audit-roles.ts';
 import { checkNewRunners } from './hosts/hooks.ts';
 import { computeDesiredState, type DesiredState } from './hosts/install.ts';
@@ -17,7 +17,7 @@ import {
   listSurplusInstances,
   readInstalled,
 } from './hosts/installed.ts';
-import { recordMissingHosts } from './hosts/missing.ts';
+import { recordMissingHosts } from './hosts/missing-hosts.ts';
 import { warnAboutPlacement } from './hosts/placement-risks.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { listHostsWithoutRelease, type Release } from './hosts/release.ts';
@@ -29,21 +29,21 @@ import {
   listHosts,
   listInstances,
 } from './installation.ts';
-import { extractOperatorFiles, reportLostOperatorFiles } from './lost-own-files.ts';
+import { extractOperatorFiles, reportLostOperatorFiles } from './lost-operator-files.ts';
 import { listMastersLosingTrust, warnAboutOldCa } from './master-trust.ts';
 import { assertNoMasterLockedOut } from './masters.ts';
-import { requireReferencedFiles } from './named-files.ts';
 import { isService, type Part, SERVERS } from './parts.ts';
+import { requireReferencedFiles } from './referenced-files.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
-import { checkTokenRetirement, listRetiredSecrets } from './retirement.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
-import { createTempDir } from './scratch.ts';
 import { openSecrets } from './secrets.ts';
-import { checkExternalEstate } from './servers/outside-mongodb.ts';
+import { checkExternalEstate } from './servers/external-mongodb.ts';
 import { getProgramFolder, RUNTIME_ROOT } from './shipped/pins.ts';
 import { listPendingUploads } from './shipped/upload.ts';
 import { warnAboutRejectedCa } from './strict-ca.ts';
+import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
+import { checkTokenRetirement, listRetiredSecrets } from './token-retirement.ts';
 
 export type DeploymentPlan = {
   release: Release;

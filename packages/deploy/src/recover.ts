@@ -3,7 +3,7 @@ import { compareSecrets, listInstalledCredentials, listLostCaKeys } from './comp
 import { listInstalledKeyIds } from './credentials.ts';
 import { readInstalled } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
-import { listLostOperatorFiles, writeOperatorSuppliedFiles } from './lost-own-files.ts';
+import { listLostOperatorFiles, writeOperatorSuppliedFiles } from './lost-operator-files.ts';
 import { requireHosts } from './plan.ts';
 import { listRootKeyIds } from './root-key/keys.ts';
 

@@ -1,9 +1,9 @@
 // The `--renew` option of `deploy apply` and `deploy files`.
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
+import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './ca-rotation.ts';
 import { renewCa } from './certificates.ts';
 import { isCaFile } from './credentials.ts';
-import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './former-authorities.ts';
 import { isRootKeyFile } from './root-key/keys.ts';
 import type { SecretsFolder } from './secrets.ts';
 

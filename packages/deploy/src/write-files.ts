@@ -5,20 +5,20 @@ import { seedBridgeKey } from './bridge-keys.ts';
 import { buildInstanceFiles } from './config/files.ts';
 import { getRuntime } from './hosts/install.ts';
 import { type Installation, listInstances } from './installation.ts';
-import {
-  assertRootKeyNotLost,
-  isRootKeyUnused,
-  UNUSED_KEY_ID_FILE,
-  withSecretTracking,
-} from './kept-secrets.ts';
 import { warnAboutOldCa } from './master-trust.ts';
-import { listMissingReferencedFiles } from './named-files.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
+import { listMissingReferencedFiles } from './referenced-files.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
 import { warnAboutPreviousKeys } from './runtimes/kubernetes/root-key.ts';
 import { readRecordedKeyIds } from './runtimes/kubernetes/secrets.ts';
+import {
+  assertRootKeyNotLost,
+  isRootKeyUnused,
+  UNUSED_KEY_ID_FILE,
+  withSecretTracking,
+} from './secret-tracking.ts';
 import { writePrivateFile } from './secrets.ts';
 import { warnAboutRejectedCa } from './strict-ca.ts';
 import { type FileMap, prefixPaths } from './text.ts';

@@ -5,15 +5,15 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { checkRedisUsers, checkStream } from '../src/doctor.ts';
+import { withDuration } from '../src/doctor-finding.ts';
 import { listHealthProblems } from '../src/health-problems.ts';
 import { evaluateSwap } from '../src/hosts/checks.ts';
-import { evaluateConnectivity } from '../src/hosts/paths.ts';
+import { evaluateConnectivity } from '../src/hosts/connectivity.ts';
 import type { Installation } from '../src/installation.ts';
-import { withDuration } from '../src/look.ts';
 import { evaluateSealing } from '../src/plain-masters.ts';
 import { describeReadinessFailures } from '../src/servers/http.ts';
 import { requireSupportedNatsVersion } from '../src/servers/nats.ts';
-import { checkTokenLifetimes } from '../src/token-cap.ts';
+import { checkTokenLifetimes } from '../src/token-lifetimes.ts';
 
 test('reports a late answer as slow, and a timeout as possibly slow', () => {
   const buildTimedFinding = (ok: boolean, ms: number) =>

@@ -20,7 +20,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { isDamageError } from '../src/backup/damage.ts';
 import { drillBackup } from '../src/backup/drill.ts';
 import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
-import { decryptAllSecrets } from '../src/backup/prove.ts';
+import { decryptAllSecrets } from '../src/backup/trial-restore.ts';
 import { openInstallation } from '../src/index.ts';
 import { readOutput, startProgram } from '../src/program.ts';
 import { computeDigest } from '../src/text.ts';

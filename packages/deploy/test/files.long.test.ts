@@ -8,6 +8,7 @@ import { createBridgeKey, derivePublicBridgeKey, zSignInSettings } from '@colonn
 import { parse, parseAllDocuments } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { STATE_FOLDER_SERVICES } from '../src/backup/manifest.ts';
+import { renderScrapeConfig } from '../src/client-configs.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { computeDesiredState } from '../src/hosts/install.ts';
 import { prepareSecrets } from '../src/hosts/prepare.ts';
@@ -15,7 +16,6 @@ import { isKernelIncompatible } from '../src/hosts/requirements.ts';
 import { openInstallation, runDoctor, verifyBackup, writeDeploymentFiles } from '../src/index.ts';
 import { getInstanceName, type Instance, listInstances } from '../src/installation.ts';
 import { findMasterBridgeKey } from '../src/masters.ts';
-import { renderScrapeConfig } from '../src/operator-files.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } from '../src/parts.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { computeDigest, type FileMap } from '../src/text.ts';

@@ -12,12 +12,13 @@ import {
   type StateFolder,
 } from '../src/backup/folders.ts';
 import type { BackupManifest } from '../src/backup/manifest.ts';
+import { renderScrapeConfig } from '../src/client-configs.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
 import { adviseOnHooks } from '../src/hosts/hooks.ts';
 import { computeDesiredState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
-import { getReachableApiUrl } from '../src/hosts/missing.ts';
+import { getReachableApiUrl } from '../src/hosts/missing-hosts.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
 import {
   getInstanceName,
@@ -26,7 +27,6 @@ import {
   listPartsOnHost,
   openInstallation,
 } from '../src/installation.ts';
-import { renderScrapeConfig } from '../src/operator-files.ts';
 import type { Service } from '../src/parts.ts';
 import { assertMoveTargetsReachable, buildConfirmationPrompt, type DeploymentPlan } from '../src/plan.ts';
 import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';

@@ -9,14 +9,14 @@ import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
+import { requireLastStepApplied } from '../src/ca-rotation.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { BRIDGE_NAME } from '../src/config/redis.ts';
 import { extractCredentials } from '../src/credentials.ts';
-import { requireLastStepApplied } from '../src/former-authorities.ts';
 import { openInstallation } from '../src/installation.ts';
 import { listMastersLosingTrust } from '../src/master-trust.ts';
 import type { FileMap } from '../src/text.ts';
-import { listUnmonitoredCertificates } from '../src/unseen-certificates.ts';
+import { listUnmonitoredCertificates } from '../src/unmonitored-certificates.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');

@@ -26,13 +26,13 @@ import {
   restoreBackup,
   writeDeploymentFiles,
 } from '../src/index.ts';
-import { assertTokenStaysRetired, checkTokenRetirement } from '../src/retirement.ts';
-import { evaluateTpmBinding } from '../src/root-key/examine.ts';
+import { evaluateTpmBinding } from '../src/root-key/check-protector.ts';
 import { adviseOnUnwrap, buildUnwrapTrialScript } from '../src/root-key/hosts.ts';
 import { getRootKeyId, loadRootKey } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
 import { callApi } from '../src/servers/http.ts';
 import { computeDigest } from '../src/text.ts';
+import { assertTokenStaysRetired, checkTokenRetirement } from '../src/token-retirement.ts';
 
 const SYSTEMD = { hosts: ['a'] };
 const COMPOSE = { hosts: ['a'], image: 'i' };

@@ -21,7 +21,7 @@ import { evaluateHost } from '../src/hosts/requirements.ts';
 import type { HostSurvey } from '../src/hosts/survey.ts';
 import { type Installation, listHosts, listInstances, openInstallation } from '../src/installation.ts';
 import { listNewIssuers } from '../src/issuers.ts';
-import { requireExternalMongodbUsers } from '../src/servers/outside-mongodb.ts';
+import { requireExternalMongodbUsers } from '../src/servers/external-mongodb.ts';
 import { findReplacedRoute } from '../src/servers/spare.ts';
 import { checkRuntimeSources, listPendingUploads } from '../src/shipped/upload.ts';
 

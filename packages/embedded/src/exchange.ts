@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { renderExchangeAccounts } from '@colonnade/bus';
-import { releasePort } from './lasting-port.ts';
 import { writeSecret } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import { startNats } from './servers/index.ts';
 import type { ReportProgress } from './servers/tools.ts';
+import { releasePort } from './stable-ports.ts';
 
 type ExchangeOptions = {
   dir: string;

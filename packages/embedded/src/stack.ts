@@ -6,7 +6,6 @@ import { connectBus, getPublicKeys, renderNatsConfig } from '@colonnade/bus';
 import { buildMergerAclRules, ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import { startExchange } from './exchange.ts';
-import { holdStablePorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import {
@@ -22,6 +21,7 @@ import {
 import { createProgressReporter } from './servers/supervise.ts';
 import type { ReportProgress } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
+import { holdStablePorts, releasePort } from './stable-ports.ts';
 
 export type StackOptions = {
   /** The folder for the whole installation: secrets, store, streams and logs. */

@@ -16,7 +16,7 @@ import { writeCliEnv } from './cli-env.ts';
 import { createConsoleLink } from './console-link.ts';
 import { formatDemoResult, runDemo } from './demo.ts';
 import { findFailingChecks } from './failing-checks.ts';
-import { getForwardedSettings, listIgnoredSettings } from './given-settings.ts';
+import { getForwardedSettings, listIgnoredSettings } from './forwarded-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
 import { readRedisUsers, watchRedisUsers } from './redis-users.ts';

@@ -6,10 +6,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { tempDir } from '../../../test/support/temp.ts';
-import { holdStablePorts } from '../src/lasting-port.ts';
 import { loadSecrets } from '../src/secrets.ts';
 import { holdPort } from '../src/servers/hold-port.ts';
 import { startChild, waitUntilReady } from '../src/servers/index.ts';
+import { holdStablePorts } from '../src/stable-ports.ts';
 
 test('waits for a component that takes hours to start, and reports progress', async (t) => {
   await using dir = await tempDir('slow');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseValue, toPlain } from '@colonnade/value';
-import { toJsonLines } from './lines.ts';
+import { toJsonLines } from './json-lines.ts';
 import { convertMinionFiles } from './minion-files.ts';
 import type { ConversionResult } from './problem.ts';
 import { convertSaltTree } from './salt-tree.ts';

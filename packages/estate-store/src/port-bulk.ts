@@ -1,9 +1,9 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { ImportBatch, ImportChange } from './mutations/import.ts';
+import type { Clock } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
 import type { MinionSelector } from './records/rows.ts';
-import type { Clock } from './records/traces.ts';
 
 /**
  * An import is staged in small transactions that readers cannot see and that do not advance the clock. It is then

@@ -1,7 +1,7 @@
-import type { RecordState, RecordsWithHistory } from './records/former.ts';
+import type { Clock } from './records/bookkeeping.ts';
 import type { NewestVersionsQuery } from './records/history-rows.ts';
 import type { HistoryFloor, PillarVersion, VersionMetadata } from './records/pillars.ts';
-import type { Clock } from './records/traces.ts';
+import type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 import type { Page, PageRequest } from './rules/page.ts';
 
 /** A consistent page of a scope's pillars, with their past and current states. */

@@ -2,12 +2,13 @@ import type { TgtType } from '@colonnade/contracts';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
 import type { WriteBatch, WriteResult } from './mutations/batch.ts';
-import type { MinionEvidence } from './mutations/note-minions.ts';
+import type { MinionEvidence } from './mutations/record-minion-evidence.ts';
 import type { BulkStore } from './port-bulk.ts';
 import type { HistoryStore } from './port-history.ts';
 import type { KeyStore } from './port-keys.ts';
 import type { MinionStateReads } from './reads/minion-states.ts';
 import type { RecordReads } from './reads/records.ts';
+import type { ChangeKey, Clock, Lease, OutboxRow } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type {
   CollectionRecord,
@@ -16,7 +17,6 @@ import type {
   MinionRecord,
   TaskRecord,
 } from './records/records.ts';
-import type { ChangeKey, Clock, Lease, OutboxRow } from './records/traces.ts';
 import type { Page, PageRequest } from './rules/page.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   plainText,
   setting,
 } from '@colonnade/service-kit';
-import { type EstateLocation, parseEstateLocation } from './place.ts';
+import { type EstateLocation, parseEstateLocation } from './location.ts';
 
 /** The settings of a service that opens an estate. */
 export const storeSettings = {

@@ -1,6 +1,6 @@
 export { ISSUER_TIMEOUT_MS, sanitizeIssuerText } from './issuer-fetch.ts';
+export { findIssuerProblem, type IssuerProblems, listIssuers, withIssuerVitals } from './issuer-health.ts';
 export { OIDC_ALGORITHMS, type TokenWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
-export { findIssuerProblem, type IssuerProblems, listIssuers, withIssuerVitals } from './issuer-watch.ts';
 export { buildKeySignInRule, createKeyProof, derivePublicKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
 export { createIssuerKeys, fetchOidcDiscovery } from './oidc-discovery.ts';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { assertSafeDecision, type KeyDecision, type KeyRules, openChangeLog } from './changes.ts';
+import { assertSafeDecision, type KeyDecision, type KeyRules, openChangeLog } from './change-log.ts';
 import type { Kek, KekProvider } from './envelope.ts';
 import type { KmsState } from './state/state.ts';
 import {

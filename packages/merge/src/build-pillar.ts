@@ -3,7 +3,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { attachRawJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
 import type { LayeredKey } from './layers.ts';
-import { hasOutlineLayer, isHiddenKey } from './outlines/needed.ts';
+import { hasOutlineLayer, isHiddenKey } from './outlines/needed-keys.ts';
 import {
   createOutlineResolver,
   type MinionFacts,

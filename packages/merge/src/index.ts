@@ -2,6 +2,7 @@ export { buildPillar } from './build-pillar.ts';
 export { mergeValues, traceMerge } from './deep-merge.ts';
 export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredKey, resolveMergeStrategy, toLayeredKeys } from './layers.ts';
+export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
   assertOutlineAllowed,
   assertValidOutline,
@@ -11,7 +12,7 @@ export {
   readRecipe,
 } from './outlines/check.ts';
 export { getInventoryGrains, listGrainPaths, listPillarGrainPaths, pickGrains } from './outlines/grains.ts';
-export { hasOutlineLayer, isHiddenKey, needsDecryption, selectNeededKeys } from './outlines/needed.ts';
+export { hasOutlineLayer, isHiddenKey, needsDecryption, selectNeededKeys } from './outlines/needed-keys.ts';
 export {
   buildMinionFacts,
   createOutlineResolver,
@@ -26,9 +27,8 @@ export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts'
 export { describeStop, isStopActive, listStops } from './outlines/stops.ts';
 export { type EstateView, type MergePlan, planMerge, requireMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
-export { getInventoryFact, limitRuleMemberships, matchesRule, type RuleCandidate } from './rules/holds.ts';
+export { getInventoryFact, limitRuleMemberships, matchesRule, type RuleCandidate } from './rules/evaluate.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';
-export { type MergedKey, type MergedRecords, mergeScopes } from './winners.ts';

@@ -1,7 +1,7 @@
 import { MERGE_OPTIONS_PILLAR, type MergeStrategy, readMergeOptions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
-import type { MergedKey, MergedRecords } from './winners.ts';
+import type { MergedKey, MergedRecords } from './merge-scopes.ts';
 
 /** A pillar name and the records that contribute to its value, most general first. */
 export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };

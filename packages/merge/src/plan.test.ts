@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fc } from '../../../test/support/property.ts';
+import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { type EstateView, planMerge } from './plan.ts';
 import { createCollectionTree } from './tree.ts';
-import { type MergedRecords, mergeScopes } from './winners.ts';
 
 /** The pools are small so that scopes, names and IDs collide often. Some entries deliberately look like keywords. */
 const IDS = ['a', 'b', 'c', 'd', 'e', 'user', 'base', '__proto__'] as const;

@@ -7,9 +7,9 @@ import type {
   TaskRecord,
 } from '@colonnade/estate-store';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
+import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { resolveScopes } from './scopes.ts';
 import { type CollectionTree, withAncestors } from './tree.ts';
-import { type MergedRecords, mergeScopes } from './winners.ts';
 
 const MAX_QUOTED_CHARS = 200;
 

@@ -1,6 +1,6 @@
 import { foldPolicies, getDefinitionKind } from '@colonnade/policies';
 import type { ValueObject } from '@colonnade/value';
-import type { MergedRecords } from './winners.ts';
+import type { MergedRecords } from './merge-scopes.ts';
 
 /** Whether a merge holds a technique, a directive or a rule. */
 export function hasPolicyDefinitions(merged: MergedRecords): boolean {

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { FitnessVerdict } from './fitness/rule.ts';
+import type { FitnessVerdict } from './fitness/evaluator.ts';
 import { coalesceCalls, withTimeout } from './scheduling.ts';
 import type { Logger, Metrics } from './telemetry.ts';
 

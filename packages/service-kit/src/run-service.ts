@@ -1,7 +1,7 @@
 import { ColonnadeError, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import type { Settings } from './config.ts';
-import { installDnsFallback } from './last-addresses.ts';
-import { trackFileCopies } from './restart/copies.ts';
+import { installDnsFallback } from './dns-fallback.ts';
+import { trackFileCopies } from './restart/file-copies.ts';
 import { registerNeededFiles, watchNeededFiles } from './restart/needed-files.ts';
 import { listSettingFiles } from './restart/setting-files.ts';
 import { retryStart } from './retry-start.ts';

@@ -1,6 +1,6 @@
 import { stringifyOrdered } from './canonical.ts';
 import { escapeInvisible } from './invisible.ts';
-import type { Respelling, YamlOmission } from './typed.ts';
+import type { Respelling, YamlOmission } from './parse-input.ts';
 import type { Value } from './value.ts';
 
 export const VALUE_TYPES = ['text', 'number', 'boolean', 'null', 'list', 'mapping'] as const;

@@ -1,6 +1,6 @@
 import { diffArrays } from 'diff';
 import { stringifyOrdered } from './canonical.ts';
-import { orderedEntries, valuesIdentical } from './order.ts';
+import { orderedEntries, valuesIdentical } from './key-order.ts';
 import type { PathStep } from './outline/paths.ts';
 import { isMapping, type Value } from './value.ts';
 

@@ -9,7 +9,14 @@ export {
   type ValueType,
 } from './describe.ts';
 export { escapeInvisible, formatName, getNameWarning } from './invisible.ts';
-export { orderedEntries, toOrderedObject, valuesIdentical } from './order.ts';
+export { orderedEntries, toOrderedObject, valuesIdentical } from './key-order.ts';
 export { parseValue } from './parse.ts';
-export { asExactText, asJson, asText, type ParsedInput, parseUserInput, tryParseJson } from './typed.ts';
+export {
+  asExactText,
+  asJson,
+  asText,
+  type ParsedInput,
+  parseUserInput,
+  tryParseJson,
+} from './parse-input.ts';
 export { isMapping, type Value, type ValueObject } from './value.ts';

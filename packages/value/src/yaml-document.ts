@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'yaml';
 import { createValueErrorAt } from './errors.ts';
-import { findYamlMistake, LONE_CR_MESSAGE } from './yaml-pasted.ts';
+import { findYamlMistake, LONE_CR_MESSAGE } from './yaml-mistakes.ts';
 
 /** The total number of nodes and characters that a document's aliases and merges may add. */
 export const ALIAS_BUDGET = 100_000;

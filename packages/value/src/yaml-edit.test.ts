@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { stringifyOrdered } from './canonical.ts';
-import { toOrderedObject } from './order.ts';
+import { toOrderedObject } from './key-order.ts';
 import type { Value, ValueObject } from './value.ts';
 import { editOutlineYaml } from './yaml-edit.ts';
 import { asOutlineYaml } from './yaml-read.ts';

@@ -1,5 +1,5 @@
 import { isCollection, isMap, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
-import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './order.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './key-order.ts';
 import { isMarker } from './outline/markers.ts';
 import { isMapping, type Value, type ValueObject } from './value.ts';
 import { getNodeOffset, isMergeKey, parseYamlDocument } from './yaml-document.ts';

@@ -1,5 +1,5 @@
 import { ValueError } from './errors.ts';
-import { toOrderedObject } from './order.ts';
+import { toOrderedObject } from './key-order.ts';
 import { createMarker, isTag, REFERENCE_TAGS } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 

@@ -1,6 +1,6 @@
 import { visit, type YAMLSeq } from 'yaml';
 import { stringifyOrdered } from './canonical.ts';
-import { orderedEntries } from './order.ts';
+import { orderedEntries } from './key-order.ts';
 import { isMarker } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 

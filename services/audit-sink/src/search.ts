@@ -29,9 +29,9 @@ import {
   remainingMs,
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
+import { findCompleteUntil } from './catch-up.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { listMissingFiles } from './file/missing-files.ts';
-import { findCompleteUntil } from './reach.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchResponse = ReturnType<typeof auditSearch.response.parse>;

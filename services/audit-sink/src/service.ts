@@ -33,7 +33,7 @@ import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts
 import { createBacklogMonitor } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { withMissingFiles } from './file/missing-files.ts';
-import { readRetentionShortfall } from './file/shortfall.ts';
+import { readRetentionShortfall } from './file/retention-shortfall.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
 import { createSearchRoute, createStretchCache } from './search.ts';

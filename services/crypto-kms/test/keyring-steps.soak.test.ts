@@ -23,7 +23,7 @@ import {
   runKeyringAction,
   type STARTUP_ACTIONS,
   UNDO_MS,
-} from './keyring-acts.ts';
+} from './keyring-actions.ts';
 
 const program = await bundleFixture(path.join(import.meta.dirname, 'fixtures', 'keyring-act.ts'));
 const [ROOT, NEXT_ROOT] = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];

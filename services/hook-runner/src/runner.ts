@@ -1,11 +1,11 @@
 import path from 'node:path';
 import type { Auditor } from '@colonnade/audit';
 import { ColonnadeError, parseEventSubject } from '@colonnade/contracts';
+import { auditHookRun } from './audit-run.ts';
 import type { HookRunnerConfig } from './config.ts';
 import { getPolicyFolders } from './generation/policy-folders.ts';
 import { writeRejectedInventory } from './inventories.ts';
 import type { PlannedRun } from './plan-run.ts';
-import { auditHookRun } from './record-run.ts';
 import { wantsEvent } from './run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';

@@ -14,8 +14,8 @@ import {
 } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { getPolicyFolders, POLICY_FILE } from '../src/generation/policy-folders.ts';
-import { readHistoryRows } from '../src/lead/copy.ts';
-import { claimLease, readLease } from '../src/lead/lease.ts';
+import { readHistoryRows } from '../src/leadership/history-copy.ts';
+import { claimLease, readLease } from '../src/leadership/lease.ts';
 import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 const UNREADABLE =

@@ -6,11 +6,11 @@ import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
-import { closeExpiredProposals } from './approvals/upkeep.ts';
+import { closeExpiredProposals } from './approvals/cleanup.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
 import type { Estate } from './estate/estate.ts';
-import type { ChangeStreams } from './estate/live-feed/changes.ts';
+import type { ChangeStreams } from './estate/live-feed/change-streams.ts';
 import { measureOutbox, type OutboxRelay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
 import { deleteExpired } from './expiry/delete-expired.ts';
@@ -20,15 +20,15 @@ import {
   findOldTasks,
   findOldTokens,
 } from './expiry/find-expired.ts';
-import type { ValueGenerator } from './generated/generator.ts';
+import type { ValueGenerator } from './generated-values/generator.ts';
 import type { HealthExaminer } from './health/examine.ts';
-import { updateTokenExpiryMetric } from './health/token-ends.ts';
+import { updateTokenExpiryMetric } from './health/token-expiry.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { StateEvidence } from './minions/states/evidence.ts';
 import type { RewrapWorker } from './secrets/rewrap/worker.ts';
-import type { StreamCapacity } from './service-events/room.ts';
+import type { StreamCapacity } from './service-events/stream-capacity.ts';
 import type { DeliveryDeps } from './subscriptions/deliver.ts';
 import type { Subscriptions } from './subscriptions/exchange.ts';
 import { toSharedLease } from './subscriptions/groups.ts';

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { AUDIT_STREAM, auditSubject, decodeAuditMessage } from '@colonnade/contracts';
-import { findSecretLeaks } from '../../../test/support/search-traces.ts';
+import { findSecretLeaks } from '../../../test/support/secret-leaks.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {

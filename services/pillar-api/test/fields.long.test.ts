@@ -9,7 +9,7 @@ import {
   readFullRecords,
   writeFullRecords,
 } from '../../../packages/estate-store/test/adapter-suite/fields.ts';
-import { type ApiUser, IF_MATCH_ANY, sendOk } from './reviewers.ts';
+import { type ApiUser, IF_MATCH_ANY, sendOk } from './review-requests.ts';
 import { startApiWorld } from './support.ts';
 
 type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };

@@ -12,7 +12,7 @@ import {
   IF_ABSENT,
   type JsonRow,
   sendOk,
-} from './reviewers.ts';
+} from './review-requests.ts';
 import { type ApiWorld, startApiWorld } from './support.ts';
 
 let world: ApiWorld;

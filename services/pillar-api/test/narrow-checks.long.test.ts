@@ -25,7 +25,7 @@ import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import type { CoverageLookup } from '../src/effects/coverage.ts';
 import { findEffects } from '../src/effects/effects.ts';
-import { readEstateDiff } from '../src/effects/read-change.ts';
+import { readEstateDiff } from '../src/effects/estate-diff.ts';
 import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
 import { pickSnapshot } from '../src/estate/read-snapshot.ts';
 import { draftSchema } from '../src/estate/schema-form.ts';
@@ -33,7 +33,7 @@ import { createBrokenReferenceCheck } from '../src/health/broken-references.ts';
 import { parseRule } from '../src/minions/membership/rule.ts';
 import { findRecipeGains } from '../src/pipeline/checks/recipes.ts';
 import { completeMemberships } from '../src/pipeline/memberships.ts';
-import { createSchemaEngine } from '../src/schemas/schemas.ts';
+import { createSchemaEngine } from '../src/schemas/schema-engine.ts';
 import {
   buildPasswordRecipe,
   createPillar,

@@ -8,7 +8,7 @@ import { previewFacts } from '../src/approvals/facts.ts';
 import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
 import type { ReferenceCache } from '../src/effects/reference-cache.ts';
 import { createNamedActor } from '../src/estate/pipeline-types.ts';
-import { buildMembershipWrite } from '../src/minions/membership/settle.ts';
+import { buildMembershipWrite } from '../src/minions/membership/reconcile.ts';
 import { compareRecords } from '../src/pipeline/records.ts';
 
 /** `store` and `other` share one file, the way that two processes do. Only `other` writes. */

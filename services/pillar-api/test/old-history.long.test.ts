@@ -9,8 +9,8 @@ import { openCountedMongo, openCountedSqlite } from '../../../test/support/count
 import { skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { createReferenceCache } from '../src/effects/reference-cache.ts';
 import { iterateRows } from '../src/estate/estate.ts';
-import { openPastView } from '../src/explain/past.ts';
-import { findMinionExposure } from '../src/exposure/of-minion.ts';
+import { openPastView } from '../src/explain/past-view.ts';
+import { findMinionExposure } from '../src/exposure/minion-exposure.ts';
 import { listRecentChanges } from '../src/history/recent-changes.ts';
 
 /** On SQLite, the old estate has over 20,000 versions in one scope. */

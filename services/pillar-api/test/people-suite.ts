@@ -24,7 +24,7 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from './reviewers.ts';
+} from './review-requests.ts';
 import { type ApiWorld, startApiWorld } from './support.ts';
 
 const PUBLIC_URL = 'https://pillars.example';

@@ -5,10 +5,10 @@ import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade
 import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { toRecordChange } from '../src/bulk/planned.ts';
+import { toRecordChange } from '../src/bulk/planned-record.ts';
 import { toAuditChange } from '../src/estate/audit-changes.ts';
 import type { EntryPoint } from '../src/estate/pipeline-types.ts';
-import { isCheckEnforced } from '../src/pipeline/doors.ts';
+import { isCheckEnforced } from '../src/pipeline/entry-points.ts';
 import { serveFakeHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,

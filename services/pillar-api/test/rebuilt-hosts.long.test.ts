@@ -18,7 +18,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from './reviewers.ts';
+} from './review-requests.ts';
 import { type ApiWorld, startApiWorld } from './support.ts';
 
 let world: ApiWorld;

@@ -11,7 +11,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from './reviewers.ts';
+} from './review-requests.ts';
 import { type ApiWorld, startApiWorld } from './support.ts';
 
 export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>): void {

@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { decode, zCloudEvent } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/search-traces.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,

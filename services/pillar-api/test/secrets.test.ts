@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/search-traces.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
 import { readStream, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Sends secrets in every way that can go wrong, then searches for them in everything that was written. */

@@ -23,8 +23,8 @@ import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { listRefusedEvents } from '../src/service-events/refusals.ts';
-import { createStreamCapacity } from '../src/service-events/room.ts';
+import { listRefusedEvents } from '../src/service-events/refused-events.ts';
+import { createStreamCapacity } from '../src/service-events/stream-capacity.ts';
 import {
   type ApiWorld,
   assertProblem,

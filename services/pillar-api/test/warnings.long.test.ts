@@ -4,7 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type ApiUser, createToken, IF_ABSENT, IF_MATCH_ANY, type JsonRow, sendOk } from './reviewers.ts';
+import {
+  type ApiUser,
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendOk,
+} from './review-requests.ts';
 import { startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();

@@ -7,7 +7,7 @@ import {
   type StatusReply,
 } from '@colonnade/contracts';
 import { requireMaster } from '@colonnade/merge';
-import type { MergeDeps } from './answer-merge.ts';
+import type { MergeDeps } from './handle-merge.ts';
 
 /** `atMs` is when the report reached Redis. `clockError` is set if it is sealed, and its time is too far off. */
 type ReceivedStatus = { status: BridgeStatus; atMs: number; clockError: ColonnadeError | undefined };

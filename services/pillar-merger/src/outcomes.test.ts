@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS, type MinionOutcome } from '@colonnade/contracts';
-import { toKmsError } from './open-secrets.ts';
+import { toKmsError } from './decrypt-secrets.ts';
 import { type CompletedRequest, createOutcomeReporter } from './outcomes.ts';
 
 function start() {

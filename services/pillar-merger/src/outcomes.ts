@@ -12,9 +12,9 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import type { MergeResult } from './answer-merge.ts';
 import type { EntryOutcome } from './bridge/handle-entry.ts';
 import { toBridgeError } from './bridge/messages.ts';
+import type { MergeResult } from './handle-merge.ts';
 import type { SaltBoxOutcome, SaltBoxRequest } from './salt-box/handle-message.ts';
 
 /** How a request ended, on either channel. `answer` is set if the merge itself succeeded. */

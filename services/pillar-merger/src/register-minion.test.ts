@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
-import { registerMinion } from './answer-merge.ts';
+import { registerMinion } from './handle-merge.ts';
 
 const minion = { token: 't', master: 'm1', minionId: 'web-1' };
 const register = (error: Error) => registerMinion(minion, () => Promise.reject(error), startCall(60_000));

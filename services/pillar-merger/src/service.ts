@@ -28,9 +28,6 @@ import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
-import { handleMergeWithRetry, type MergeDeps, registerMinion } from './answer-merge.ts';
-import type { MergeHandler } from './answering.ts';
-import { withHedgedRequests } from './ask-twice.ts';
 import { createRefusalRecorder, type RefusalRecorder } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createMemberWatch } from './bridge/members.ts';
@@ -44,8 +41,11 @@ import { listConfigWarnings, type MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
 import { createStatusForwarder, type ForwardStatus } from './forward-status.ts';
+import { handleMergeWithRetry, type MergeDeps, registerMinion } from './handle-merge.ts';
+import { withHedgedRequests } from './hedged-requests.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
+import type { MergeHandler } from './merge-handler.ts';
 import {
   createOutcomeReporter,
   type OutcomeReporter,

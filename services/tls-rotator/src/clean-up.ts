@@ -1,6 +1,6 @@
 import { FINALIZER, ingressTlsPath, MERGE_PATCH, undefinedIfNotFound } from './kube/client.ts';
 import type { RolloutResult } from './nodes/plan-node.ts';
-import { hasLeftoverNodeWork, type ReconcileDeps } from './pass.ts';
+import { hasLeftoverNodeWork, type ReconcileDeps } from './reconcile-pass.ts';
 import type { SecretChange } from './record/recorder.ts';
 import { deleteOwnedSecret } from './secrets/write-target.ts';
 import { canWorkOnNodes, type IngressTls, type IngressTlsSpec, parseSpec } from './spec.ts';

@@ -1,12 +1,12 @@
 import { CONFIRM_ANNOTATION } from './kube/client.ts';
-import { buildSyncJob, type ReconcileDeps } from './pass.ts';
+import { buildSyncJob, type ReconcileDeps } from './reconcile-pass.ts';
 import { formatConfirmCommand } from './remedies.ts';
 import {
   findReplacementRisk,
   type LeafCertificate,
   matchesFingerprint,
   parseLeafCertificate,
-} from './rules/replacement.ts';
+} from './rules/leaf-certificate.ts';
 import { readSource, type SourceResult } from './source.ts';
 import type { IngressTls, IngressTlsSpec } from './spec.ts';
 import type { IngressTlsStatus } from './status.ts';

@@ -1,8 +1,8 @@
-import type { ReconcileDeps } from './pass.ts';
-import { createReconcileJobs } from './pass-jobs.ts';
 import { reconcile } from './reconcile.ts';
+import { createReconcileJobs } from './reconcile-jobs.ts';
+import type { ReconcileDeps } from './reconcile-pass.ts';
 import { isNamespaceListed } from './secrets/selection.ts';
-import { createHostChecker } from './served/prover.ts';
+import { createHostChecker } from './served/host-checker.ts';
 import { type IngressTlsSpec, validateSpec } from './spec.ts';
 import { startWatches, type Watches } from './watches.ts';
 

@@ -1,11 +1,11 @@
-// The background jobs of tls-rotator. packages/service-kit/README.md explains the fields. In addition, pass-jobs.ts
+// The background jobs of tls-rotator. packages/service-kit/README.md explains the fields. In addition, reconcile-jobs.ts
 // keeps one job per IngressTLS, which the Kubernetes watches in kube/ wake up.
 import { toColonnadeError } from '@colonnade/contracts';
 import { STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Leadership } from './kube/lease.ts';
-import type { DeferredBus } from './record/late-bus.ts';
+import type { DeferredBus } from './record/deferred-bus.ts';
 import type { Spool } from './record/spool.ts';
 import type { Telemetry } from './telemetry.ts';
 

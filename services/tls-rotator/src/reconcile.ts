@@ -1,4 +1,5 @@
 import { deleteOwnedSecrets, finalizeIngress } from './clean-up.ts';
+import { computeStatus, type ReconcileResult } from './compute-status.ts';
 import { readConfirmedSource } from './confirmation.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RolloutResult } from './nodes/plan-node.ts';
@@ -11,7 +12,7 @@ import {
   hasLeftoverNodeWork,
   type ReconcileDeps,
   shouldKeepOldCa,
-} from './pass.ts';
+} from './reconcile-pass.ts';
 import { withRemedy } from './remedies.ts';
 import { getOldCaDropTime } from './rules/rollout.ts';
 import type { SyncJob, SyncResult } from './secrets/sync.ts';
@@ -24,7 +25,6 @@ import {
   type IngressTlsStatus,
   isSameStatus,
 } from './status.ts';
-import { computeStatus, type ReconcileResult } from './verdicts.ts';
 
 const SOON_MS = 100;
 

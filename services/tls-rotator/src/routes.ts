@@ -17,7 +17,7 @@ import {
   getServedSinceMs,
   type ReconcileDeps,
   shouldKeepOldCa,
-} from './pass.ts';
+} from './reconcile-pass.ts';
 import { getOldCaDropTime } from './rules/rollout.ts';
 import type { TlsSource } from './source.ts';
 import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';

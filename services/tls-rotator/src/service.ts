@@ -19,7 +19,7 @@ import { rotatorJobs } from './jobs.ts';
 import { createKubeClient, type KubeClient } from './kube/client.ts';
 import { createLeadership, type Leadership } from './kube/lease.ts';
 import { createNodeRoller } from './nodes/roller.ts';
-import { createDeferredBus } from './record/late-bus.ts';
+import { createDeferredBus } from './record/deferred-bus.ts';
 import { type ActivityRecorder, createActivityRecorder } from './record/recorder.ts';
 import { openSpool, type Spool, type SpoolItem } from './record/spool.ts';
 import { createRoutes } from './routes.ts';

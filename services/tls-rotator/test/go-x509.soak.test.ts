@@ -9,7 +9,7 @@ import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { findGoParseProblem } from '../src/rules/go-x509/certificate.ts';
-import { createSampleCertificates, mutateCertificate } from './odd-certificates.ts';
+import { createSampleCertificates, mutateCertificate } from './certificate-fuzzer.ts';
 
 const CASES = 30_000;
 

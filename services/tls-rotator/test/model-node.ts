@@ -1,5 +1,5 @@
 import { type NodeFacts, type NodeJournal, parseJournal } from '../src/rules/node-facts.ts';
-import type { NodeAction, NodeContext } from '../src/rules/node-machine.ts';
+import type { NodeAction, NodeContext } from '../src/rules/node-state-machine.ts';
 
 export const NODE_FAULTS = [
   'the new CA crashes it',

@@ -9,7 +9,7 @@ import { startRealBus } from '../../../test/support/real-bus.ts';
 import { skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createDeferredBus } from '../src/record/late-bus.ts';
+import { createDeferredBus } from '../src/record/deferred-bus.ts';
 import { openSpool, type SpoolItem } from '../src/record/spool.ts';
 
 const buildItem = (number: number): SpoolItem => ({

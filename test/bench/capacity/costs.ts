@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Stack } from '@colonnade/embedded';
 import type { BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { readResidentMiB } from '../parts/memory.ts';
-import { readProcessCpuUs } from '../parts/processor.ts';
+import { readProcessCpuUs } from '../support/cpu-time.ts';
+import { readResidentMiB } from '../support/memory.ts';
 
 /** The size of the measured storm. `workers` is per master. */
 export const STORM = { masters: 50, workers: 5, minions: 10_000 };

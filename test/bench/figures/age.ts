@@ -15,8 +15,8 @@ import {
   requestPillar,
   STORE_NAMES,
   startBenchStack,
-} from '../parts/bench-stack.ts';
-import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
+} from '../support/bench-stack.ts';
+import { fillHistory, OLD_VERSIONS } from '../support/fill-history.ts';
 
 const YOUNG_VERSIONS = OLD_VERSIONS / 10;
 const GOAL = { atMost: 1.5 };

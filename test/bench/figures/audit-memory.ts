@@ -8,7 +8,7 @@ import { startRealBus } from '../../support/real-bus.ts';
 import { tempDir } from '../../support/temp.ts';
 import type { BenchFigure } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { readResidentMiB } from '../parts/memory.ts';
+import { readResidentMiB } from '../support/memory.ts';
 
 const LARGE_BACKLOG = 1_000_000;
 const DEFAULT_BACKLOG = 100_000;

@@ -4,9 +4,9 @@ import type { RunningServer } from '@colonnade/embedded/servers';
 import { waitFor } from '../../support/wait-for.ts';
 import type { BenchFigure, BenchOptions, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { type BenchStack, type BenchStore, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
-import { fillPillars, getFillerMinionId, openBenchStore, PILLARS_PER_MINION } from '../parts/fill.ts';
-import { readResidentMiB } from '../parts/memory.ts';
+import { type BenchStack, type BenchStore, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { fillPillars, getFillerMinionId, openBenchStore, PILLARS_PER_MINION } from '../support/fill-store.ts';
+import { readResidentMiB } from '../support/memory.ts';
 
 const LARGE_PILLARS = 1_000_000;
 const DEFAULT_PILLARS = 100_000;

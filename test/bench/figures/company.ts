@@ -7,8 +7,8 @@ import {
   type SendEvent,
   startBareQueues,
   startEventStack,
-} from '../parts/event-services.ts';
-import { runPacedLoad } from '../parts/pace.ts';
+} from '../support/event-services.ts';
+import { runPacedLoad } from '../support/paced-load.ts';
 
 const SERVICES = 100;
 const PER_SECOND = 200;

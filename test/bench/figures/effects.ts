@@ -2,8 +2,8 @@ import { LIMITS } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import type { BenchFigure, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { startBenchStack } from '../parts/bench-stack.ts';
-import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
+import { startBenchStack } from '../support/bench-stack.ts';
+import { getFillerMinionId, openBenchStore } from '../support/fill-store.ts';
 
 const MINIONS = 100_000;
 const GOAL_MS = 3000;

@@ -2,15 +2,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createEstateWriter } from '../../support/stack.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
+import { readProcessCpuUs } from '../support/cpu-time.ts';
 import {
   createNatsSender,
   NO_EVENT_RATE_LIMIT,
   registerServiceRing,
   startEventStack,
-} from '../parts/event-services.ts';
-import { runPacedLoad } from '../parts/pace.ts';
-import { readProcessCpuUs } from '../parts/processor.ts';
-import { startExtraInstances } from '../parts/siblings.ts';
+} from '../support/event-services.ts';
+import { startExtraInstances } from '../support/extra-instances.ts';
+import { runPacedLoad } from '../support/paced-load.ts';
 
 const SUBSCRIBERS = 100;
 /** At this rate, events are not batched, so each pays its full cost. */

@@ -6,7 +6,7 @@ import {
   registerServiceRing,
   startBareQueues,
   startEventStack,
-} from '../parts/event-services.ts';
+} from '../support/event-services.ts';
 
 const CONCURRENCY = 128;
 

@@ -10,8 +10,8 @@ import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
-import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
+import { type BenchStack, startBenchStack } from '../support/bench-stack.ts';
+import { getFillerMinionId, openBenchStore } from '../support/fill-store.ts';
 
 const MASTER = 'm1';
 const MINIONS = 10_000;

@@ -11,10 +11,10 @@ import {
   NO_RATE_LIMIT,
   STORE_NAMES,
   startBenchStack,
-} from '../parts/bench-stack.ts';
-import { computeEstateShape, fillGrowingEstate } from '../parts/growing-estate.ts';
-import { type GrowthOperation, prepareOperations } from '../parts/growth-operations.ts';
-import { readChildrenCpuUs, readProcessCpuUs } from '../parts/processor.ts';
+} from '../support/bench-stack.ts';
+import { readChildrenCpuUs, readProcessCpuUs } from '../support/cpu-time.ts';
+import { computeEstateShape, fillGrowingEstate } from '../support/growing-estate.ts';
+import { type GrowthOperation, prepareOperations } from '../support/growth-operations.ts';
 
 const MINIONS = { small: 500, usual: 5000, large: 100_000 };
 /** How much more an operation may grow than its job needs. */

@@ -8,8 +8,8 @@ import {
   fillBenchEstate,
   requestPillar,
   startBenchStack,
-} from '../parts/bench-stack.ts';
-import { createHeapProbe } from '../parts/heaps.ts';
+} from '../support/bench-stack.ts';
+import { createHeapProbe } from '../support/heap-probe.ts';
 
 const MASTER = 'main';
 const MINIONS = Array.from({ length: 500 }, (_, index) => `host-${index}.example`);

@@ -3,7 +3,7 @@ import { type Db, type Document, MongoClient } from 'mongodb';
 import { generateDatabaseName } from '../../support/mongo.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
-import { importRecords, startBenchStack } from '../parts/bench-stack.ts';
+import { importRecords, startBenchStack } from '../support/bench-stack.ts';
 
 const MINIONS = 1000;
 const PER_MINION = 10;

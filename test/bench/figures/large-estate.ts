@@ -4,17 +4,17 @@ import type { BridgeClient } from '@colonnade/embedded';
 import type { Value, ValueObject } from '@colonnade/value';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveCalls, runLoad, type Spread } from '../measure.ts';
-import { requestAllPillars, type SimulatedMaster } from '../parts/ask-all.ts';
 import {
   type BenchStack,
   fillBenchEstate,
   requestPillar,
   startBenchStack,
   warmUpMerges,
-} from '../parts/bench-stack.ts';
-import { fillMongo, MONGO_PILLARS_PER_MINION, readMongoDiskBytes } from '../parts/fill-mongo.ts';
-import { readResidentMiB } from '../parts/memory.ts';
-import { readProcessCpuUs, withCpuTime } from '../parts/processor.ts';
+} from '../support/bench-stack.ts';
+import { readProcessCpuUs, withCpuTime } from '../support/cpu-time.ts';
+import { fillMongo, MONGO_PILLARS_PER_MINION, readMongoDiskBytes } from '../support/fill-mongo.ts';
+import { readResidentMiB } from '../support/memory.ts';
+import { requestAllPillars, type SimulatedMaster } from '../support/request-all-pillars.ts';
 
 const MINIONS = { small: 1000, usual: 10_000, large: 100_000 };
 const MASTERS = 10;

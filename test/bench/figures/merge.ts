@@ -1,10 +1,10 @@
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
+import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
-import { startMergeBaseline } from '../floor/merge-floor.ts';
 import { interleaveTrials, type LoadResult, runLoad, type Spread } from '../measure.ts';
-import { type BenchStore, fillBenchEstate, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
-import { withCpuTime } from '../parts/processor.ts';
-import { type BridgeMode, startSaltWorkers } from '../parts/salt-workers.ts';
+import { type BenchStore, fillBenchEstate, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { withCpuTime } from '../support/cpu-time.ts';
+import { type BridgeMode, startSaltWorkers } from '../support/salt-workers.ts';
 
 const ECHO_BASELINE_LABEL =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';

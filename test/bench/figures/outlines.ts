@@ -2,7 +2,7 @@ import { fromPlain } from '@colonnade/value';
 import { createEstateWriter } from '../../support/stack.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
-import { requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { requestPillar, startBenchStack } from '../support/bench-stack.ts';
 
 const SITES = 50;
 const REFERENCES_PER_SITE = 4;

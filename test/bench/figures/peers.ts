@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
 import { tempDir } from '../../support/temp.ts';
+import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
-import { startMergeBaseline } from '../floor/merge-floor.ts';
 import { computeSpread } from '../measure.ts';
 import {
   BENCH_MINION,
@@ -15,8 +15,8 @@ import {
   fillBenchEstate,
   startBenchStack,
   warmUpMerges,
-} from '../parts/bench-stack.ts';
-import { type PeerModule, type PeerModules, startPeerModules } from '../parts/peer-modules.ts';
+} from '../support/bench-stack.ts';
+import { type PeerModule, type PeerModules, startPeerModules } from '../support/peer-modules.ts';
 
 const run = promisify(execFile);
 const saltDir = path.join(import.meta.dirname, '..', '..', 'salt');
@@ -200,7 +200,7 @@ async function timeOnce(
   entries: object,
   report: (text: string) => void,
 ): Promise<{ consecutive: [string, number][]; first: number }> {
-  const script = path.join(import.meta.dirname, '..', 'parts', 'time_pillars.py');
+  const script = path.join(import.meta.dirname, '..', 'parts', 'test/bench/support/time_pillars.py');
   const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
   const request = {
     config: path.join(dir, 'master'),

@@ -10,9 +10,9 @@ import type { Mutation } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials, type Spread } from '../measure.ts';
-import { type BenchStack, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
-import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
-import { readProcessCpuUs } from '../parts/processor.ts';
+import { type BenchStack, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { readProcessCpuUs } from '../support/cpu-time.ts';
+import { getFillerMinionId, openBenchStore } from '../support/fill-store.ts';
 
 const [SMALL, LARGE] = [10_000, 100_000];
 const DEEP_MERGE_PILLARS = { [MERGE_OPTIONS_PILLAR]: { ntp: 'deep' } };

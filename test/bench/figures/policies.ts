@@ -1,7 +1,7 @@
 import { createEstateWriter } from '../../support/stack.ts';
 import type { BenchFigure } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
-import { fillBenchEstate, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { fillBenchEstate, requestPillar, startBenchStack } from '../support/bench-stack.ts';
 
 const DIRECTIVES = 250;
 const APPLIED = 25;

@@ -6,17 +6,17 @@ import { createInterface } from 'node:readline';
 import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, type Spread } from '../measure.ts';
-import { startBenchStack, warmUpMerges } from '../parts/bench-stack.ts';
-import { createGpgKey } from '../parts/gpg.ts';
-import { buildTreeMinions, SECRETS, writePillarTree } from '../parts/pillar-tree.ts';
-import { type SaltMaster, setUpSaltMaster } from '../parts/salt-master.ts';
+import { startBenchStack, warmUpMerges } from '../support/bench-stack.ts';
+import { createGpgKey } from '../support/gpg.ts';
+import { buildTreeMinions, SECRETS, writePillarTree } from '../support/pillar-tree.ts';
+import { type SaltMaster, setUpSaltMaster } from '../support/salt-master.ts';
 
 const SEED = 1;
 const MINIONS = buildTreeMinions(8);
 /** The number of times each minion is compiled per round. */
 const PASSES = 5;
 const WARM_UP_MERGES = 2000;
-const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'compile_pillars.py');
+const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'test/bench/support/compile_pillars.py');
 
 type CompileResult = { ms: number; pillar: Record<string, unknown> };
 type Worker = Disposable & { compile(minion: string): Promise<CompileResult> };

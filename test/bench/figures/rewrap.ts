@@ -12,7 +12,7 @@ import {
   fillBenchEstate,
   importRecords,
   startBenchStack,
-} from '../parts/bench-stack.ts';
+} from '../support/bench-stack.ts';
 
 const VALUES = 100_000;
 /** Each round rewraps this many values in each store. */

@@ -4,7 +4,7 @@ import { startTestStack } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 import type { BenchFigure } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
-import { setUpSaltMaster } from '../parts/salt-master.ts';
+import { setUpSaltMaster } from '../support/salt-master.ts';
 
 const tree = path.join(import.meta.dirname, '..', '..', 'salt', 'estate');
 

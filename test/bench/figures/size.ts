@@ -1,7 +1,7 @@
 import type { BenchFigure, BenchRow } from '../figure.ts';
 import { computeSpread, runLoad } from '../measure.ts';
-import { fillBenchEstate, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
-import { fillPillars, openBenchStore } from '../parts/fill.ts';
+import { fillBenchEstate, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { fillPillars, openBenchStore } from '../support/fill-store.ts';
 
 /** Without these, the first size would be measured before the services' code has been optimized. */
 const WARM_UP_MERGES = 5000;

@@ -10,7 +10,7 @@ import { tempDir } from '../../support/temp.ts';
 import { installRelease, RELEASES } from '../../upgrade/release.ts';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials } from '../measure.ts';
-import { readProcessCpuUs } from '../parts/processor.ts';
+import { readProcessCpuUs } from '../support/cpu-time.ts';
 
 const IDLE_MS = 10_000;
 /** V8 keeps compiling and collecting garbage for a while after startup. */

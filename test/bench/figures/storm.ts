@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
+import { type MergeBaseline, startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { measureCosts, STORM } from '../capacity/costs.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
-import { type MergeBaseline, startMergeBaseline } from '../floor/merge-floor.ts';
 import { computeSpread } from '../measure.ts';
-import { requestAllPillars, type SimulatedMaster } from '../parts/ask-all.ts';
-import { fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
-import { readResidentMiB } from '../parts/memory.ts';
+import { fillBenchEstate, startBenchStack } from '../support/bench-stack.ts';
+import { readResidentMiB } from '../support/memory.ts';
+import { requestAllPillars, type SimulatedMaster } from '../support/request-all-pillars.ts';
 
 const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;

@@ -8,10 +8,10 @@ import { createEstateWriter } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
-import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../parts/bench-stack.ts';
-import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
-import { startOpenBao } from '../parts/openbao.ts';
-import { withCpuTime } from '../parts/processor.ts';
+import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../support/bench-stack.ts';
+import { withCpuTime } from '../support/cpu-time.ts';
+import { fillHistory, OLD_VERSIONS } from '../support/fill-history.ts';
+import { startOpenBao } from '../support/openbao.ts';
 
 const BASELINE_LABEL = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
 const BAO_LABEL = "OpenBao's KV version 2, with Raft and a file audit";

@@ -4,9 +4,9 @@ import {
   NO_EVENT_RATE_LIMIT,
   registerServiceRing,
   startEventStack,
-} from '../parts/event-services.ts';
-import { startExtraInstances } from '../parts/siblings.ts';
-import { measureScaling } from './subject.ts';
+} from '../support/event-services.ts';
+import { startExtraInstances } from '../support/extra-instances.ts';
+import { measureScaling } from './measure-scaling.ts';
 
 const SUBSCRIBERS = 48;
 

@@ -5,14 +5,14 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
-import { createExchangeTestClient } from '../../events/world.ts';
+import { createExchangeTestClient } from '../../events/exchange-client.ts';
 import { type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
-import { createArrivalTracker } from '../parts/arrivals.ts';
-import { connectAs } from '../parts/bench-stack.ts';
-import { NO_EVENT_RATE_LIMIT, postAsHost, startEventStack } from '../parts/event-services.ts';
-import { createInstanceStarter } from '../parts/siblings.ts';
-import { measureScaling } from './subject.ts';
+import { createArrivalTracker } from '../support/arrivals.ts';
+import { connectAs } from '../support/bench-stack.ts';
+import { NO_EVENT_RATE_LIMIT, postAsHost, startEventStack } from '../support/event-services.ts';
+import { createInstanceStarter } from '../support/extra-instances.ts';
+import { measureScaling } from './measure-scaling.ts';
 
 const SUBJECTS = 50;
 

@@ -1,10 +1,10 @@
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { createEstateWriter } from '../../support/stack.ts';
 import type { BenchOptions, BenchRow } from '../figure.ts';
-import { fillBenchEstate, NO_RATE_LIMIT, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
-import { prepareDecryption } from '../parts/opening.ts';
-import { startExtraInstances } from '../parts/siblings.ts';
-import { measureScaling } from './subject.ts';
+import { fillBenchEstate, NO_RATE_LIMIT, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { prepareDecryption } from '../support/decryption.ts';
+import { startExtraInstances } from '../support/extra-instances.ts';
+import { measureScaling } from './measure-scaling.ts';
 
 const SECRETS_PER_BATCH = 20;
 

@@ -1,7 +1,7 @@
 // Steps that observe more than one command's output, or that have to wait for it to settle.
 import path from 'node:path';
 import { stringifyOrdered } from '@colonnade/value';
-import { requestPillar } from '../../upgrade/ask-pillar.ts';
+import { requestPillar } from '../../upgrade/request-pillar.ts';
 import { readFiles } from '../hook-recorder.ts';
 import { type JsonObject, readStep, type ScenarioStep } from './step.ts';
 

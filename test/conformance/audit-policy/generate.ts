@@ -1,7 +1,7 @@
 import type { AuditAttributes } from '@colonnade/audit';
 import type { Random } from '../../support/random.ts';
+import { rulePatterns, sampleValues } from './sample-values.ts';
 import { type DocumentTree, toJson, toYaml } from './tree.ts';
-import { rulePatterns, sampleValues } from './words.ts';
 
 /** Scalars that only look like strings, or that have the wrong type. */
 const LITERALS = ['null', '1', '1.5', 'true', 'false', '-0', '1e3', '[]', '{}'];

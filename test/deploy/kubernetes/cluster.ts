@@ -6,11 +6,11 @@ import { createNodeShell } from '../../support/kubeadm/node.ts';
 import { writeOciLayout } from '../../support/kubeadm/oci.ts';
 import { tempDir } from '../../support/temp.ts';
 import { skipWithoutContainerTools } from '../container-tools.ts';
+import { VOLUMES_DIR } from './cloud-provider.ts';
 import type { ImageBuild } from './image.ts';
 import { NODE_ADDRESS, type OutsideMachine, startOutsideMachine } from './network.ts';
 import { KUBECONFIG, KUBECTL, type NodeAccess, startNode } from './node.ts';
-import { VOLUMES_DIR } from './provider.ts';
-import { toFullImageName } from './stand-ins.ts';
+import { toFullImageName } from './stand-in-images.ts';
 
 const CTR_IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
 

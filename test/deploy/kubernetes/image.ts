@@ -7,7 +7,7 @@ import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/s
 import type { OciImage } from '../../support/kubeadm/oci.ts';
 import { tempDir } from '../../support/temp.ts';
 import { buildBaseImages, runWithPodman } from '../container-images.ts';
-import { IMAGE_ENV } from './stand-ins.ts';
+import { IMAGE_ENV } from './stand-in-images.ts';
 
 const WITHOUT_RELEASE = `podman load --input "$BASES/bases.tar"
 mkdir -p context/scripts

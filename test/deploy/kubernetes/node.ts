@@ -19,10 +19,10 @@ import {
 import { installNodePrograms } from '../../support/kubeadm/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { connectToKubeApi } from './api.ts';
+import { provideAddresses, provideVolumes } from './cloud-provider.ts';
 import { NODE_ADDRESS, POD_RANGE, SERVICE_RANGE, startNodeNetwork } from './network.ts';
-import { enforceNetworkPolicies } from './policies.ts';
-import { provideAddresses, provideVolumes } from './provider.ts';
-import { buildStandInImages } from './stand-ins.ts';
+import { enforceNetworkPolicies } from './network-policies.ts';
+import { buildStandInImages } from './stand-in-images.ts';
 
 export const KUBECONFIG = '/etc/kubernetes/super-admin.conf';
 /** The administrator's kubectl on the node. */

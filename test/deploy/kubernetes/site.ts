@@ -5,11 +5,11 @@ import { installFromConda } from '../../support/conda.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { installRelease } from '../../upgrade/release.ts';
 import { checkout, createOperator, type Operator } from '../operator.ts';
+import { ADDRESS_LABEL } from './cloud-provider.ts';
 import type { Cluster } from './cluster.ts';
 import { buildColonnadeImage } from './image.ts';
 import { startIngress } from './ingress.ts';
 import type { OutsideMachine } from './network.ts';
-import { ADDRESS_LABEL } from './provider.ts';
 import { ROLLOUT_WAIT, waitUntilRolledOut } from './rollout.ts';
 
 /** The value of the secret pillar `password` that `install` creates. */

@@ -1,13 +1,13 @@
-import { scanFolderForSecrets } from '../../support/search-traces.ts';
+import { scanFolderForSecrets } from '../../support/secret-leaks.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type RunHistory, recordViolation } from '../history.ts';
 import type { ObservedSystem } from '../system.ts';
 import { checkAuditLog } from './audit-log.ts';
+import { type GroundTruth, readGroundTruth } from './ground-truth.ts';
 import { checkHealth } from './health.ts';
 import { checkLinearizability } from './linearizability.ts';
 import { checkMerges } from './merges.ts';
 import { readEvents, type StreamedEvent } from './streams.ts';
-import { type GroundTruth, readGroundTruth } from './truth.ts';
 import { checkEvents, checkWrites } from './writes.ts';
 
 const RELAY_TIMEOUT_MS = 30_000;

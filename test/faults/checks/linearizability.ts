@@ -9,7 +9,7 @@ import {
   recordViolation,
   type ValueId,
 } from '../history.ts';
-import { type GroundTruth, getInitialValue, type RegisterVersion, UNKNOWN_SECRET } from './truth.ts';
+import { type GroundTruth, getInitialValue, type RegisterVersion, UNKNOWN_SECRET } from './ground-truth.ts';
 
 type CheckerOperation = Pick<
   RegisterOperation,

@@ -1,5 +1,5 @@
 import { type ObservedMerge, type RunHistory, recordViolation, type ValueId } from '../history.ts';
-import { type GroundTruth, getInitialValue, type RegisterVersion, UNKNOWN_SECRET } from './truth.ts';
+import { type GroundTruth, getInitialValue, type RegisterVersion, UNKNOWN_SECRET } from './ground-truth.ts';
 
 /** Checks that every merged pillar is a complete snapshot of the estate, no older than the last acknowledged write. */
 export function checkMerges(history: RunHistory, truth: GroundTruth): void {

@@ -18,12 +18,12 @@ import { startReplicaSet } from '../../support/replica-set.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../support/small-disk.ts';
 import { tempDir } from '../../support/temp.ts';
 import { openProxyLink, type ProxyLink } from '../link.ts';
+import { addObserverUser, connectNatsObserver } from '../nats-observer.ts';
 import { ELECTION_TIMEOUT_MS, type FindLeader, type SystemUnderTest } from '../system.ts';
-import { addObserverUser, connectNatsObserver } from '../witness.ts';
-import { createPublisher } from '../workload/bystanders.ts';
+import { createPublisher } from '../workload/background-clients.ts';
 import { HTTP_TIMEOUT_MS } from '../workload/http.ts';
 import { createBalancer, watchUnhealthyApis } from './balancer.ts';
-import { listDegradations } from './half-broken.ts';
+import { listDegradations } from './degradations.ts';
 import { findNatsLeader, findRedisPrimary } from './leaders.ts';
 import { provision, REPO_ROOT, startReplicas } from './replicas.ts';
 

@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import type { NatsCluster } from '../../support/nats-cluster.ts';
 import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { readStreamInfo } from '../checks/streams.ts';
-import { connectNatsObserver } from '../witness.ts';
+import { connectNatsObserver } from '../nats-observer.ts';
 
 /** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `excludedServer` server. */
 export async function findNatsLeader(

@@ -3,7 +3,7 @@ import { type BridgeReply, ColonnadeError } from '@colonnade/contracts';
 import type { RequestPillar } from '@colonnade/embedded';
 import type { Value } from '@colonnade/value';
 import type { Random } from '../../support/random.ts';
-import { findSecretLeaks } from '../../support/search-traces.ts';
+import { findSecretLeaks } from '../../support/secret-leaks.ts';
 import {
   ABSENT,
   getCallTime,

@@ -16,7 +16,7 @@ import { sendUntilStored } from './backlog.ts';
 import { type AuditBatch, type Batcher, createBatcher } from './batcher.ts';
 import { buildEvent, encodeEvent, formatMicroTime } from './build-event.ts';
 import { type AuditOutcome, type AuditRequest, toAuditAttributes } from './request.ts';
-import { type AuditTelemetry, noopAuditTelemetry } from './watch.ts';
+import { type AuditTelemetry, noopAuditTelemetry } from './telemetry.ts';
 
 /**
  * Records the stages of one request. If the policy requires a record, each call waits for the stream to acknowledge it.

@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type AuditBatch, type BatchPublisher, createBatcher } from './batcher.ts';
-import type { AuditTelemetry } from './watch.ts';
+import type { AuditTelemetry } from './telemetry.ts';
 
 /** A bounded queue of records that no caller waits for. They are retried until the stream has them. */
 export type AuditBacklog = AsyncDisposable & {

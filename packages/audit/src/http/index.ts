@@ -1,4 +1,4 @@
-export type { ChangedObject } from './changed.ts';
+export type { ChangedObject } from './changed-objects.ts';
 export {
   describeRequest,
   getEventRefFromBody,
@@ -6,7 +6,7 @@ export {
   getPillarRefFromBody,
   type RequestDescription,
   type RouteInfo,
-} from './describe.ts';
+} from './describe-request.ts';
 export { maskBody } from './masked-bodies.ts';
 export { type AuditPlugin, type AuditPluginOptions, createAuditPlugin, type RouteAudit } from './plugin.ts';
 export { AUDIT_MODES, type AuditMode } from './record.ts';

@@ -5,9 +5,9 @@ import type { z } from 'zod';
 import type { AuditRecorder } from '../event/auditor.ts';
 import { createAuditBacklog } from '../event/backlog.ts';
 import type { AuditOutcome, AuditUser } from '../event/request.ts';
-import type { AuditTelemetry } from '../event/watch.ts';
-import { type ChangedObject, recordChangedObjects } from './changed.ts';
-import { describeRequest, type RequestDescription } from './describe.ts';
+import type { AuditTelemetry } from '../event/telemetry.ts';
+import { type ChangedObject, recordChangedObjects } from './changed-objects.ts';
+import { describeRequest, type RequestDescription } from './describe-request.ts';
 import { maskBodies } from './masked-bodies.ts';
 import {
   type AuditMode,

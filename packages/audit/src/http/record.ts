@@ -5,7 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import type { RequestSpan } from '../event/auditor.ts';
 import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditOutcome } from '../event/request.ts';
-import type { AuditTelemetry } from '../event/watch.ts';
+import type { AuditTelemetry } from '../event/telemetry.ts';
 
 /** How a request waits for its records, like kube-apiserver's `--audit-log-mode`. */
 export const AUDIT_MODES = ['blocking-strict', 'blocking', 'batch'] as const;

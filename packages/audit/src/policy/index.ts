@@ -1,6 +1,6 @@
 export { compilePolicy, compileRuleFinder, type PolicyEvaluator } from './evaluate.ts';
+export { lintPolicy } from './lint.ts';
 export { type LoadedPolicy, loadPolicy } from './load.ts';
-export { lintPolicy } from './review.ts';
 export { DEFAULT_POLICY, openPolicySource, type PolicySource, type PolicySourceOptions } from './source.ts';
 export {
   type AuditAttributes,

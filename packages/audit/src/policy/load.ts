@@ -1,6 +1,6 @@
 import { AUDIT_LEVELS, AUDIT_STAGES, LIMITS } from '@colonnade/contracts';
 import { decodeDocument } from './decode.ts';
-import { policyDecoder, type RawPolicy } from './policy-type.ts';
+import { policyDecoder, type RawPolicy } from './policy-decoder.ts';
 import {
   createPolicyError,
   type DocumentNode,

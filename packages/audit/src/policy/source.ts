@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import type { Flows } from '@colonnade/service-kit/flow';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { watchFiles } from '@colonnade/service-kit/watch-files';
-import { type AuditTelemetry, noopAuditTelemetry } from '../event/watch.ts';
+import { type AuditTelemetry, noopAuditTelemetry } from '../event/telemetry.ts';
 import { compilePolicy, type PolicyEvaluator } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
 import { createPolicyError } from './read-document.ts';

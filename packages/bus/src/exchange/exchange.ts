@@ -3,9 +3,9 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { confirmSubscriptions } from '../confirm-subscriptions.ts';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
-import { findUnreachableReplicas } from '../copies.ts';
+import { findUnreachableReplicas } from '../replicas.ts';
 import { checkServer } from '../requirements/check.ts';
-import { type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-fit.ts';
+import { type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-healthy.ts';
 import {
   type AuthenticateClient,
   disconnectClients,
@@ -25,8 +25,8 @@ import {
   isOwnInbox,
   prepareInbox,
 } from './inbox.ts';
-import { createInboxDeadLetters } from './inbox-letters.ts';
-import { watchInboxes } from './inbox-news.ts';
+import { watchInboxes } from './inbox-advisories.ts';
+import { createInboxDeadLetters } from './inbox-dead-letters.ts';
 import { deriveUserKey, type InternalAccount } from './keys.ts';
 import { forwardDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';

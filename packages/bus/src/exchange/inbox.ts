@@ -8,7 +8,7 @@ import { describeForeignStream } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
 import { getServiceSubjects, INBOX_PREFIX } from './config.ts';
-import { type OutgoingEvent, publishEvents } from './publish-all.ts';
+import { type OutgoingEvent, publishEvents } from './publish-events.ts';
 
 export type InboxSettings = {
   replicas: number;

@@ -3,7 +3,7 @@
 // other.
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
-import { PING_SETTINGS } from '../pings.ts';
+import { PING_SETTINGS } from '../ping-settings.ts';
 import { kickConnection } from './clients.ts';
 
 /**

@@ -1,12 +1,12 @@
 // The checks that need only NATS. `status` runs them too, when pillar-api gives no report.
 import type { EvidenceSource } from '@colonnade/contracts';
 import type { BusSurvey } from '../inspect.ts';
-import { checkFlows, type ReaderBacklog } from './judge-flows.ts';
-import { checkLostFiles } from './judge-lost-files.ts';
-import { checkMembers } from './judge-members.ts';
-import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './judge-processes.ts';
-import { checkLeaders, checkServices } from './judge-services.ts';
-import { checkProvisioned, checkReplicas, checkStalledStreams } from './judge-streams.ts';
+import { checkFlows, type ReaderBacklog } from './check-flows.ts';
+import { checkLostFiles } from './check-lost-files.ts';
+import { checkMembers } from './check-members.ts';
+import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './check-processes.ts';
+import { checkLeaders, checkServices } from './check-services.ts';
+import { checkProvisioned, checkReplicas, checkStalledStreams } from './check-streams.ts';
 import type { RunnableHealthCheck } from './run-checks.ts';
 
 export { type RunnableHealthCheck, runHealthChecks } from './run-checks.ts';

@@ -5,7 +5,7 @@ import { readSaltBox, type SaltBoxData } from '@colonnade/estate-store/salt-box'
 import { decodeBase64, KEY_BYTES } from '@colonnade/keyring';
 import { EXIT, refusalError, usageError } from '../errors.ts';
 import { readPrivateFile } from '../host/profiles.ts';
-import { readStoreLocation } from '../host/store-place.ts';
+import { readStoreLocation } from '../host/store-location.ts';
 import { uploadImport } from '../resources/import.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
@@ -21,7 +21,7 @@ import {
   type SaltBoxPlanInputs,
   SPLIT_DATABASE_ADVICE,
 } from './plan.ts';
-import { printAdoption, toImportSource } from './show.ts';
+import { printAdoption, toImportSource } from './print.ts';
 
 type ImportReport = OperationResponse<'POST /import'>;
 

@@ -11,7 +11,7 @@ import {
 import { fromPlain } from '@colonnade/value';
 import { z } from 'zod';
 import { createFileErrorHandler, EXIT, usageError } from '../errors.ts';
-import { readStoreLocation } from '../host/store-place.ts';
+import { readStoreLocation } from '../host/store-location.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
 import type { AdoptCommandOptions } from './options.ts';

@@ -1,8 +1,8 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
-import { formatPillarValue, type Pillar, SECRET_COLUMN, TARGET_COLUMN } from '../terminal/answers.ts';
 import type { RecordDescription } from '../terminal/description.ts';
+import { formatPillarValue, type Pillar, SECRET_COLUMN, TARGET_COLUMN } from '../terminal/results.ts';
 import { formatDuration, formatTime } from '../terminal/times.ts';
 
 type Version = OperationResponse<'GET /pillars/:pid/versions/:tick'>;

@@ -1,8 +1,8 @@
 import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { formatPillarValue } from '../terminal/answers.ts';
 import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { formatPillarValue } from '../terminal/results.ts';
 import { formatTime } from '../terminal/times.ts';
 
 type Task = OperationResponse<'GET /tasks/:task_id'>;

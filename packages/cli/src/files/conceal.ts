@@ -3,7 +3,7 @@ import type { EstateFolder } from '@colonnade/estate-files';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { findSuspectedScalars } from '../host/likely-secrets.ts';
 import type { ConcealPredicate, LocatedPlan } from './plan-view.ts';
-import { findSuspectedSecrets, isListedAsNotSecret } from './suspects.ts';
+import { findSuspectedSecrets, isListedAsNotSecret } from './suspected-secrets.ts';
 import { findUnsealedValues } from './unsealed.ts';
 
 /** Shorter texts turn up inside other values by chance. */

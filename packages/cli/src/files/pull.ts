@@ -23,7 +23,7 @@ import {
   describeStoredSuspect,
   findSuspectedSecrets,
   withExportedPlainPaths,
-} from './suspects.ts';
+} from './suspected-secrets.ts';
 
 const MAX_FILES_LISTED = 20;
 const PARTIAL_TEXT = `These files hold only part of the estate, so \`colonnade render\` refuses them.

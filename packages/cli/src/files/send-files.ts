@@ -39,7 +39,7 @@ import {
   replacesSecret,
   type SuspectedSecret,
   withExportedPlainPaths,
-} from './suspects.ts';
+} from './suspected-secrets.ts';
 import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
 
 /** A folder's files after all the checks that can run without a server. */

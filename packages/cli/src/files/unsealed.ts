@@ -12,7 +12,7 @@ import {
 } from '@colonnade/value/outline';
 import { looksRandom } from '../host/secret-guess.ts';
 import type { LocatedPlan } from './plan-view.ts';
-import { describeUnsealedValue, isListedAsNotSecret, isSecretMarker } from './suspects.ts';
+import { describeUnsealedValue, isListedAsNotSecret, isSecretMarker } from './suspected-secrets.ts';
 
 // Finds plain values that take the place of a secret. Markdown leaves them out, whatever their keys.
 

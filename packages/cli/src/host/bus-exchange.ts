@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { defineCommand } from '../command.ts';
-import { getAllFields, showResult } from '../terminal/answers.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
 import { readPrivateFile } from './profiles.ts';
 
 export const busExchangeCommand = defineCommand({

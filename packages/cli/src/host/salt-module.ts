@@ -4,7 +4,7 @@ import path from 'node:path';
 import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { getAllFields, showResult } from '../terminal/answers.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
 
 const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
 

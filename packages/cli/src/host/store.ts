@@ -1,7 +1,7 @@
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createProgress } from '../terminal/output.ts';
-import { readStoreLocation } from './store-place.ts';
+import { readStoreLocation } from './store-location.ts';
 
 export const STORE_COMMANDS = [
   defineCommand({

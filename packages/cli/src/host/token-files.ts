@@ -4,10 +4,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { refusalError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
 import { formatAge } from '../terminal/times.ts';
-import { printWriteSummary } from '../terminal/written.ts';
+import { printWriteSummary } from '../terminal/write-summary.ts';
 
 /** Writes each one-time credential to a new file with mode 0600, in a folder with mode 0700. */
 export async function saveCredentials(dir: string, files: Readonly<Record<string, string>>): Promise<void> {

@@ -5,8 +5,8 @@ import { checkCompliance, type StateReturn } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, EXIT } from '../errors.ts';
-import { showTableIfAny } from '../terminal/answers.ts';
-import { asMapping } from './documents.ts';
+import { showTableIfAny } from '../terminal/results.ts';
+import { asMapping } from './as-mapping.ts';
 import { formatGenerationLines } from './explain.ts';
 
 export const complianceCommand = defineCommand({

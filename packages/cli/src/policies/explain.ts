@@ -1,5 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { formatValue } from '../terminal/answers.ts';
+import { formatValue } from '../terminal/results.ts';
 
 type Explanation = OperationResponse<'GET /explain'>;
 type Policy = NonNullable<Explanation['policies']>['order'][number];

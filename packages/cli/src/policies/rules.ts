@@ -5,12 +5,12 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { requireTarget, resolvePid, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
 import type { Session } from '../session.ts';
-import { getPillarFields, PILLAR_COLUMNS, type Pillar, showResult, showTable } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
 import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
 import { omitUndefined } from '../terminal/option-values.ts';
-import { printWriteSummary } from '../terminal/written.ts';
-import { asMapping } from './documents.ts';
+import { getPillarFields, PILLAR_COLUMNS, type Pillar, showResult, showTable } from '../terminal/results.ts';
+import { printWriteSummary } from '../terminal/write-summary.ts';
+import { asMapping } from './as-mapping.ts';
 import { fetchLoadedTechniques } from './techniques.ts';
 
 export const RULE_COMMANDS = [

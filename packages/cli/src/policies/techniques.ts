@@ -10,10 +10,10 @@ import { stringifyOrdered, type ValueObject, valuesIdentical } from '@colonnade/
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type Columns, formatValue, showTable } from '../terminal/answers.ts';
 import { omitUndefined } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { asMapping } from './documents.ts';
+import { type Columns, formatValue, showTable } from '../terminal/results.ts';
+import { asMapping } from './as-mapping.ts';
 import { listUncommitted, readCommittedTechniques, readWorkTreeTechniques } from './repository.ts';
 
 export const REPOSITORY_OPTION = {

@@ -1,6 +1,6 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { defineApiCommand } from '../api-command.ts';
-import { getAllFields, showResult } from '../terminal/answers.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
 
 type Authority = OperationResponse<'POST /authorities'>;
 

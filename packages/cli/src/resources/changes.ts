@@ -4,8 +4,8 @@ import { parseValue } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { formatValue } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
+import { formatValue } from '../terminal/results.ts';
 
 export const changesCommand = defineCommand({
   path: 'changes',

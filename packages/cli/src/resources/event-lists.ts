@@ -2,7 +2,7 @@ import type { OperationRequest, ResponseItem } from '@colonnade/api-client';
 import { parseServiceSource } from '@colonnade/contracts';
 import { attachRawJson, isMapping, splitJsonMembers, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { type Columns, formatValue, showPages } from '../terminal/answers.ts';
+import { type Columns, formatValue, showPages } from '../terminal/results.ts';
 
 type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 

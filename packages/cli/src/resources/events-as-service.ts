@@ -6,7 +6,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { readPrivateFile, resolveApiSettings } from '../host/profiles.ts';
 import { type Session, trustCaFile } from '../session.ts';
-import { showResultWithWarnings } from '../terminal/answers.ts';
+import { showResultWithWarnings } from '../terminal/results.ts';
 import { preserveNumberDigits } from './event-lists.ts';
 
 const KEY_OPTION = {

@@ -2,14 +2,6 @@ import { stringifyCanonical } from '@colonnade/value';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeDelivery, describeSubscription } from '../descriptions/services.ts';
-import {
-  getAllFields,
-  LIMIT_OPTION,
-  type PageRequest,
-  showPages,
-  showResult,
-  showResultWithWarnings,
-} from '../terminal/answers.ts';
 import { describeListChange } from '../terminal/losses.ts';
 import {
   omitUndefined,
@@ -18,6 +10,14 @@ import {
   TIME_OPTIONS,
   toOptionalList,
 } from '../terminal/option-values.ts';
+import {
+  getAllFields,
+  LIMIT_OPTION,
+  type PageRequest,
+  showPages,
+  showResult,
+  showResultWithWarnings,
+} from '../terminal/results.ts';
 import { showEvents } from './event-lists.ts';
 import { countBacklog, readServices, readSubscriptions } from './subscribers.ts';
 

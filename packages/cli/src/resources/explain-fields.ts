@@ -9,7 +9,7 @@ import {
   isMarker,
   valueToOutline,
 } from '@colonnade/value/outline';
-import { formatPillarValue, formatValue } from '../terminal/answers.ts';
+import { formatPillarValue, formatValue } from '../terminal/results.ts';
 
 type Key = OperationResponse<'GET /explain'>['keys'][number];
 type Origin = Key['winner'];

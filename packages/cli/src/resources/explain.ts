@@ -6,9 +6,9 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { findMaster } from '../find-master.ts';
 import { formatGenerationLines, formatPolicyLines } from '../policies/explain.ts';
-import { showLines } from '../terminal/answers.ts';
 import { readTaggedDocument } from '../terminal/input.ts';
 import { parseClockOrTime, toOptionalList } from '../terminal/option-values.ts';
+import { showLines } from '../terminal/results.ts';
 import { formatKeyLines } from './explain-fields.ts';
 
 type Explanation = OperationResponse<'GET /explain'>;

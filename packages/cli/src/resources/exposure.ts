@@ -3,7 +3,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
-import { formatTarget, showTableIfAny } from '../terminal/answers.ts';
+import { formatTarget, showTableIfAny } from '../terminal/results.ts';
 
 type Row = ResponseItem<'GET /exposure'>;
 

@@ -2,7 +2,7 @@ import type { OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { describeGeneration, describeGenerationProgress } from '../descriptions/generations.ts';
-import { formatValue, getAllFields, type OutputField, showResult } from '../terminal/answers.ts';
+import { formatValue, getAllFields, type OutputField, showResult } from '../terminal/results.ts';
 import { waitForGeneration } from './generation-wait.ts';
 
 const WAIT_S = 3600;

@@ -17,7 +17,7 @@ import {
   showList,
   showResult,
   TARGET_COLUMN,
-} from '../terminal/answers.ts';
+} from '../terminal/results.ts';
 import { clipToWidth } from '../terminal/table.ts';
 import {
   PILLAR_ARGUMENT,

@@ -11,7 +11,7 @@ import {
   type OutputField,
   showList,
   showResult,
-} from '../terminal/answers.ts';
+} from '../terminal/results.ts';
 
 type HookFolder = ResponseItem<'GET /hooks'>;
 type HookRun = OperationResponse<'POST /hooks/:event/run'>;

@@ -6,7 +6,7 @@ import { effectSideToOutline } from '@colonnade/value/changes';
 import { formatOutline, outlineToValue } from '@colonnade/value/outline';
 import { formatReviewSections, formatSections } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
-import { showTable } from '../terminal/answers.ts';
+import { showTable } from '../terminal/results.ts';
 
 type Effects = NonNullable<OperationResponse<'POST /import'>['effects']>;
 type Row = Effects['changes'][number] & { reason?: string };

@@ -8,9 +8,9 @@ import { EXIT, usageError } from '../errors.ts';
 import { openImportSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
-import { type Columns, formatValue, showTableIfAny } from '../terminal/answers.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
+import { type Columns, formatValue, showTableIfAny } from '../terminal/results.ts';
 import { showEffects } from './import-effects.ts';
 
 type Report = OperationResponse<'POST /import'>;

@@ -5,9 +5,9 @@ import { defineCommand } from '../command.ts';
 import { describeRewrap } from '../descriptions/access.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { getAllFields, showResult } from '../terminal/answers.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;

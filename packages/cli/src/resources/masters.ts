@@ -8,11 +8,11 @@ import {
   ENROLL_OPTIONS,
   saveCredentials,
 } from '../host/token-files.ts';
-import { getAllFields, showResult } from '../terminal/answers.ts';
 import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
 import { formatAge } from '../terminal/times.ts';
-import { printWriteSummary } from '../terminal/written.ts';
+import { printWriteSummary } from '../terminal/write-summary.ts';
 
 const args = { id: { help: 'logical master' } } as const;
 const options = {

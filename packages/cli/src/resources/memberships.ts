@@ -4,15 +4,15 @@ import { findClosestName } from '@colonnade/contracts/closest';
 import { buildConditionalHeaders, readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
+import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
-import { formatValue, showTableIfAny } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirmEffect } from '../terminal/prompt.ts';
-import { retryIfRateLimited } from '../within-rate.ts';
-import { type ModelMinion, readGrantedPillars, readModelMinion } from './minion-model.ts';
+import { formatValue, showTableIfAny } from '../terminal/results.ts';
 import { liftStops } from './minion-stops.ts';
+import { type ModelMinion, readGrantedPillars, readModelMinion } from './model-minion.ts';
 
 const ARGS = {
   master: { help: 'logical master, or a glob' },

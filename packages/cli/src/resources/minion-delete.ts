@@ -3,12 +3,12 @@ import { ColonnadeError, type ErrorCode, formatQuantity } from '@colonnade/contr
 import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand, type Options } from '../command.ts';
 import { EXIT, getExitCode, usageError } from '../errors.ts';
+import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
-import { getAllFields, showResult, showTableIfAny } from '../terminal/answers.ts';
 import { parseSpanSeconds } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { retryIfRateLimited } from '../within-rate.ts';
+import { getAllFields, showResult, showTableIfAny } from '../terminal/results.ts';
 import { checkEmptyList } from './minion-selection.ts';
 
 const GET = 'GET /masters/:master/minions/:id';

@@ -1,7 +1,7 @@
 // The part of `minion add --like` that deals with the stops of an export.
 import type { Api } from '@colonnade/api-client';
 import { isStopName, STOP_PILLAR } from '@colonnade/contracts';
-import { type ModelMinion, type Pillar, readGrantedPillars } from './minion-model.ts';
+import { type ModelMinion, type Pillar, readGrantedPillars } from './model-minion.ts';
 
 /** How the export ends the name of a collection that holds a single host's file. */
 const SINGLE_HOST_SUFFIX = ' (one host)';

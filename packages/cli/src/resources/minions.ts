@@ -5,6 +5,9 @@ import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeInventory, describeMinion } from '../descriptions/estate.ts';
 import { usageError } from '../errors.ts';
+import { readDocument } from '../terminal/input.ts';
+import { describeListChange } from '../terminal/losses.ts';
+import { parseSpanSeconds } from '../terminal/option-values.ts';
 import {
   formatValue,
   LIMIT_OPTION,
@@ -12,10 +15,7 @@ import {
   showPages,
   showResult,
   showResultWithWarnings,
-} from '../terminal/answers.ts';
-import { readDocument } from '../terminal/input.ts';
-import { describeListChange } from '../terminal/losses.ts';
-import { parseSpanSeconds } from '../terminal/option-values.ts';
+} from '../terminal/results.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;

@@ -13,10 +13,10 @@ import {
 } from '@colonnade/value/outline';
 import { buildConditionalHeaders } from '../api-command.ts';
 import type { Session } from '../session.ts';
-import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { confirmLoss } from '../terminal/losses.ts';
 import type { Output } from '../terminal/output.ts';
 import { confirm } from '../terminal/prompt.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { askForSecrets } from './outline-input.ts';
 import { describeLosses, findRecipesOnlyIn, formatMarkerPaths, sealsPlainValue } from './outline-losses.ts';
 import { resolvePid, type TargetOptions } from './target.ts';

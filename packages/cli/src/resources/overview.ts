@@ -13,6 +13,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
+import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
 import {
   formatTarget,
   formatValue,
@@ -21,8 +22,7 @@ import {
   showPages,
   showResult,
   TARGET_COLUMN,
-} from '../terminal/answers.ts';
-import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
+} from '../terminal/results.ts';
 import { formatAge } from '../terminal/times.ts';
 import { formatVersionValue, type PillarVersionResponse } from './history.ts';
 import { PILLAR_LOOKUP } from './target.ts';

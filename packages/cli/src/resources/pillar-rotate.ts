@@ -1,7 +1,7 @@
 import { describeFieldPath, findField, getRecipe, listMarkers } from '@colonnade/value/outline';
 import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { getPillarFields, type Pillar, showResult } from '../terminal/answers.ts';
+import { getPillarFields, type Pillar, showResult } from '../terminal/results.ts';
 import { parsePathOption } from './outline-input.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, type TargetOptions } from './target.ts';
 

@@ -13,9 +13,9 @@ import {
 import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import type { Session } from '../session.ts';
-import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { FIELD_OPTION, parsePathOption } from './outline-input.ts';
 import { formatMarkerPaths } from './outline-losses.ts';
 import {

@@ -24,11 +24,11 @@ import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { readValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { confirm } from '../terminal/prompt.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { asSecretFields, FIELD_OPTION, parsePathOption } from './outline-input.ts';
 import {
   buildConditionalRequest,
@@ -37,7 +37,7 @@ import {
   requirePillarOutline,
   writeOutline,
 } from './outline-write.ts';
-import { toPerMinionValueError } from './own-values.ts';
+import { toPerMinionValueError } from './per-minion-advice.ts';
 import { findProposedSecret } from './proposed-secret.ts';
 import {
   coerceToOldType,

@@ -16,10 +16,10 @@ import { defineApiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
-import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { PLAIN_VALUE_OPTION, printNameWarning, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import {
   asSecretFields,
   buildNewContent,

@@ -5,6 +5,8 @@ import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { printNameWarning } from '../terminal/input.ts';
+import { parseTimeOption, TIME_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
 import {
   getPillarFields,
   LIMIT_OPTION,
@@ -14,9 +16,7 @@ import {
   showPages,
   showTable,
   TARGET_COLUMN,
-} from '../terminal/answers.ts';
-import { printNameWarning } from '../terminal/input.ts';
-import { parseTimeOption, TIME_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
+} from '../terminal/results.ts';
 import {
   DESTINATION_OPTION_NAMES,
   describeTarget,

@@ -16,9 +16,9 @@ import { EXIT } from '../errors.ts';
 import { checkDigest } from '../files/digest.ts';
 import { formatPlanText, formatReviewSections, getPlanWarning } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
-import { formatValue, type OutputField, showLines, showResult } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { formatValue, type OutputField, showLines, showResult } from '../terminal/results.ts';
 
 type Proposal = OperationResponse<'GET /proposals/:id'>;
 

@@ -1,5 +1,5 @@
 import { defineApiCommand } from '../api-command.ts';
-import { formatTarget } from '../terminal/answers.ts';
+import { formatTarget } from '../terminal/results.ts';
 
 export const usedByCommand = defineApiCommand('pillar used-by', {
   summary: 'list the pillars that refer to a name',

@@ -4,7 +4,7 @@ import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
 import { defineCommand, type Options } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type OutputField, showResult } from '../terminal/answers.ts';
+import { type OutputField, showResult } from '../terminal/results.ts';
 
 type Repository = OperationResponse<'GET /repositories/:id'>;
 

@@ -5,8 +5,8 @@ import { defineApiCommand } from '../api-command.ts';
 import type { Options } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type OutputField, showResult } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
+import { type OutputField, showResult } from '../terminal/results.ts';
 import { formatTime } from '../terminal/times.ts';
 
 type Schema = OperationResponse<'GET /schemas/:id'>;

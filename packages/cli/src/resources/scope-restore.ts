@@ -3,10 +3,10 @@ import { formatQuantity, pluralize } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { showTableIfAny } from '../terminal/answers.ts';
 import { parseClockOrTime } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { showTableIfAny } from '../terminal/results.ts';
 
 type RestoreRequest = OperationBody<'POST /scopes/restore'>;
 type RestorePage = OperationResponse<'POST /scopes/restore'>;

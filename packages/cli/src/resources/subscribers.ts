@@ -1,7 +1,7 @@
 import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
-import type { PageRequest } from '../terminal/answers.ts';
-import { retryIfRateLimited } from '../within-rate.ts';
+import type { PageRequest } from '../terminal/results.ts';
 
 type Service = ResponseItem<'GET /services'>;
 export type Subscription = OperationResponse<'GET /services/:id/subscription'>;

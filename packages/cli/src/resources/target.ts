@@ -3,7 +3,7 @@ import type { Api, ResponseItem } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
-import type { PillarLocation } from '../terminal/answers.ts';
+import type { PillarLocation } from '../terminal/results.ts';
 
 export const TARGET_OPTIONS = {
   base: { alias: 'root', help: 'target base, which applies to every minion' },

@@ -5,10 +5,10 @@ import { describeTask, formatTaskState } from '../descriptions/tasks.ts';
 import { usageError } from '../errors.ts';
 import { type MinionRef, resolveMinion } from '../find-master.ts';
 import { assertCanCreateFiles, saveToken } from '../host/token-files.ts';
-import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
 import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
 import { parseOptionalSeconds, toOptionalList } from '../terminal/option-values.ts';
-import { printWriteSummary } from '../terminal/written.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
+import { printWriteSummary } from '../terminal/write-summary.ts';
 
 /** The file's contents are cast to this type unchecked, because the API validates them. */
 type IdentityBlock = OperationBody<'POST /tasks'>['identity'];

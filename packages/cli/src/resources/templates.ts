@@ -1,15 +1,15 @@
 import { defineApiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeTemplate } from '../descriptions/tasks.ts';
+import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
+import { toOptionalList } from '../terminal/option-values.ts';
 import {
   formatPillarValue,
   getAllFields,
   PILLAR_COLUMNS,
   showResult,
   showTable,
-} from '../terminal/answers.ts';
-import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
-import { toOptionalList } from '../terminal/option-values.ts';
+} from '../terminal/results.ts';
 
 const args = { id: { help: 'template' } } as const;
 

@@ -4,9 +4,9 @@ import { defineApiCommand } from '../api-command.ts';
 import { describeCaller, formatRoles } from '../descriptions/access.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
 
 export const TOKEN_COMMANDS = [
   defineApiCommand('limits', {

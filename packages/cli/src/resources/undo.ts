@@ -5,15 +5,15 @@ import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import {
   formatTarget,
   getAllFields,
   getPillarFields,
   isWholeSecret,
   showResult,
-} from '../terminal/answers.ts';
-import { parseIntegerOption } from '../terminal/option-values.ts';
-import { confirm, YES_OPTION } from '../terminal/prompt.ts';
+} from '../terminal/results.ts';
 import { formatDiffLines, type PillarDiff } from './history.ts';
 import { findRevivedMarkers, formatMarkerPaths } from './outline-losses.ts';
 import { getPillarTarget, PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCommands } from '../commands.ts';
 import { parseCommandLine } from './command-line.ts';
-import { HELP_SECTIONS } from './tasks.ts';
+import { HELP_SECTIONS } from './help-sections.ts';
 
 const COMMANDS = await loadCommands();
 

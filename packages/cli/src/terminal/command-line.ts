@@ -4,8 +4,8 @@ import { Argument, Command as Commander, CommanderError, Option } from 'commande
 import type { Command, CommandInput, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { adaptToLocale } from './escape.ts';
+import { findHelpSection, sortByHelpSection } from './help-sections.ts';
 import { SECRET_IN_COMMAND_LINE } from './input.ts';
-import { findHelpSection, sortByHelpSection } from './tasks.ts';
 
 export type ParsedCommandLine = { command: Command; given: CommandInput; globals: GlobalOptions };
 export type GlobalOptions = {

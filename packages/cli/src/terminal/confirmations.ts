@@ -2,7 +2,7 @@ import { formatQuantity } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { Command, CommandInput } from '../command.ts';
 import { formatRoles, type Grants } from '../descriptions/access.ts';
-import { formatValue } from './answers.ts';
+import { formatValue } from './results.ts';
 import { formatAge } from './times.ts';
 
 type ConfirmationFormatter = (args: CommandInput['args'], response: ValueObject) => string;

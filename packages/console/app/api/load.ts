@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { isTabVisible } from './change-stream.ts';
 import { ApiError } from './client.ts';
-import { isTabVisible } from './live.ts';
 
 export const RETRY_SECONDS = 5;
 export const PAGE_SIZE = '500';

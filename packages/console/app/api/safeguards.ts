@@ -4,10 +4,10 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatReference } from '@colonnade/value/outline';
 import { callApi, canReadEstate, hasStatus, type ListItem } from './client.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
-import { findOwningRepository } from './owner.ts';
+import { getAncestry, readCollections } from './permissions.ts';
 import { readOpenProposals } from './proposals.ts';
 import { listProtections } from './protections.ts';
-import { getAncestry, readCollections } from './rights.ts';
+import { findOwningRepository } from './repository-owner.ts';
 
 export type Protection = ListItem<'GET /protections'>;
 export type Schema = ListItem<'GET /schemas'>;

@@ -3,8 +3,8 @@ import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
 import { type ApiResponse, callApi, getErrorDetails, user, withReason } from './client.ts';
-import { findOwningRepository } from './owner.ts';
 import { canOverride, canOverrideAny } from './protections.ts';
+import { findOwningRepository } from './repository-owner.ts';
 
 /**
  * The target of a write: a pillar or, without `name`, a whole scope. `what` describes any other target, such as `the

@@ -5,17 +5,17 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { restorePillar } from '../api/pillars.ts';
+import { useSaveLabel } from '../components/confirm.tsx';
+import { Button } from '../components/controls.tsx';
+import { Await } from '../components/states.tsx';
+import { showToast } from '../components/toast.tsx';
+import { ValueDiff } from '../components/value-diff.tsx';
 import { formatAgo } from '../lib/format.ts';
 import { isSameValue, isWholeSecret } from '../lib/values.ts';
-import { useSaveLabel } from '../parts/confirm.tsx';
-import { Button } from '../parts/controls.tsx';
-import { ValueDiff } from '../parts/difference.tsx';
-import { Await } from '../parts/states.tsx';
-import { showToast } from '../parts/toast.tsx';
-import { mergeThreeWay, type ThreeWayMergeResult } from './by-field.ts';
 import { Checkbox } from './choices.tsx';
-import { describeMergeConflicts } from './clashes.ts';
 import { describeMove, MoveImpact, useDeletedNotice } from './concurrent-changes.tsx';
+import { describeMergeConflicts } from './conflicts.ts';
+import { getChangeDiagnostics, getTextDiagnostics, hasNewSecret, hasSecretFields } from './diagnostics.ts';
 import {
   DraftForm,
   finishDraft,
@@ -26,13 +26,13 @@ import {
   usePlaintextSecretWarning,
 } from './draft-form.tsx';
 import { type Draft, findDraft, keepDraftsInMemory } from './drafts.ts';
+import { describeDraft } from './drafts-menu.tsx';
 import { parseEntry, toEntry } from './entry.ts';
-import { getChangeDiagnostics, getTextDiagnostics, hasNewSecret, hasSecretFields } from './remarks.ts';
+import { mergeThreeWay, type ThreeWayMergeResult } from './field-merge.ts';
 import { type PendingChange, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';
 import { type ChangeTask, closeEditor, type EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
-import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
 

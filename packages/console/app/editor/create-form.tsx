@@ -11,14 +11,14 @@ import {
 import { useMemo } from 'preact/hooks';
 import { canReadEstate } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { hasPermissionOn } from '../api/rights.ts';
+import { hasPermissionOn } from '../api/permissions.ts';
+import { showToast } from '../components/toast.tsx';
 import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { formatFullValue } from '../lib/values.ts';
-import { showToast } from '../parts/toast.tsx';
-import { findKeptFields, findReorderedLists, pickChangedFields } from './by-field.ts';
 import { RadioGroup } from './choices.tsx';
-import { createPillar, type NewPillarBody, type PillarCreation } from './create.ts';
+import { createPillar, type NewPillarBody, type PillarCreation } from './create-pillar.ts';
+import { findUnsealedFields, getTextDiagnostics, hasSecretFields } from './diagnostics.ts';
 import {
   DraftForm,
   finishDraft,
@@ -30,16 +30,16 @@ import {
   usePlaintextSecretWarning,
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
+import { describeDraft } from './drafts-menu.tsx';
 import { type EditorDiagnostic, type EditorEntry, formatEntry, parseEntry, toEntry } from './entry.ts';
+import { findKeptFields, findReorderedLists, pickChangedFields } from './field-merge.ts';
 import { useMerge } from './merge-choice.tsx';
 import { RecipeFields, toGenerateMarker } from './recipe.tsx';
-import { findUnsealedFields, getTextDiagnostics, hasSecretFields } from './remarks.ts';
-import { ResultPreview } from './result.tsx';
+import { ResultPreview } from './result-preview.tsx';
 import { countMinions, getScopeMinion } from './scope.ts';
 import { useSecretType } from './secret-type.tsx';
 import type { CreateTask, EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
-import { describeDraft } from './waiting.tsx';
 
 type Choices = NonNullable<Draft['choices']>;
 

@@ -4,14 +4,14 @@ import { outlineToValue } from '@colonnade/value/outline';
 import { findMarkerTags } from '@colonnade/value/yaml';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { ConfirmForm } from '../components/confirm.tsx';
+import { Button } from '../components/controls.tsx';
+import { SafeguardList, useSafeguards } from '../components/safeguards.tsx';
 import type { ValueHolder } from '../lib/values.ts';
-import { ConfirmForm } from '../parts/confirm.tsx';
-import { Button } from '../parts/controls.tsx';
-import { SafeguardList, useSafeguards } from '../parts/safeguards.tsx';
 import { Checkbox, useAcknowledgedWarning } from './choices.tsx';
 import { type Draft, dropDraft, findDraft, mightContainSecret, putDraft } from './drafts.ts';
 import type { EditorEntry } from './entry.ts';
-import { hasSecretTag } from './secrecy.ts';
+import { hasSecretTag } from './secret-detection.ts';
 import { closeEditor, type EditorTask, editorRequest, getDraftKey } from './task.ts';
 
 export type UpdateDraft = (change: Partial<Draft>) => void;

@@ -5,7 +5,7 @@ import { effect, signal } from '@preact/signals';
 import { user } from '../api/client.ts';
 import type { EditorEntry } from './entry.ts';
 import type { PendingChange } from './save.ts';
-import { hasSuspiciousTag } from './secrecy.ts';
+import { hasSuspiciousTag } from './secret-detection.ts';
 import { type EditorTask, getDraftKey, type MinionId } from './task.ts';
 
 export type Draft = {

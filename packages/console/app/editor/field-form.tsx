@@ -4,19 +4,19 @@ import { useState } from 'preact/hooks';
 import { ApiError, callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { saveOutline } from '../api/pillars.ts';
+import { useSaveLabel } from '../components/confirm.tsx';
+import { Await } from '../components/states.tsx';
+import { showToast } from '../components/toast.tsx';
 import { isSameValue } from '../lib/values.ts';
-import { useSaveLabel } from '../parts/confirm.tsx';
-import { Await } from '../parts/states.tsx';
-import { showToast } from '../parts/toast.tsx';
 import { describeMove, MoveImpact, type PillarLocation, useDeletedNotice } from './concurrent-changes.tsx';
+import { getTextDiagnostics } from './diagnostics.ts';
 import { DraftForm, finishDraft, useDraft } from './draft-form.tsx';
 import { findDraft } from './drafts.ts';
+import { describeDraft } from './drafts-menu.tsx';
 import { parseEntry, toEntry } from './entry.ts';
-import { getTextDiagnostics } from './remarks.ts';
 import { useSecretType } from './secret-type.tsx';
 import type { FieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
-import { describeDraft } from './waiting.tsx';
 
 /** Replaces one secret field, provided that it has not changed since the user saw it. */
 export function FieldForm({ task }: { task: FieldTask }) {

@@ -1,10 +1,10 @@
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
-import { linkTo, route } from '../lib/address.ts';
+import { Button } from '../components/controls.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Await } from '../components/states.tsx';
 import { focusOn } from '../lib/keyboard.ts';
-import { Button } from '../parts/controls.tsx';
-import { Icon } from '../parts/icon.tsx';
-import { Await } from '../parts/states.tsx';
+import { linkTo, route } from '../lib/router.ts';
 import { closeEditor, type EditorRequest, editorRequest, getDraftKey } from './task.ts';
 
 /** Hosts the editor dialog. It sits outside the screens, so the editor stays open if a screen fails to load. */

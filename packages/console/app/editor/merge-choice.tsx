@@ -1,13 +1,13 @@
 import { formatName, type Value } from '@colonnade/value/json';
 import { useLoad } from '../api/load.ts';
-import { hasPermissionOn } from '../api/rights.ts';
+import { hasPermissionOn } from '../api/permissions.ts';
 import { toPolicyDefinition } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { hasFields } from './by-field.ts';
 import { Checkbox } from './choices.tsx';
-import { readMergeSettings } from './create.ts';
+import { readMergeSettings } from './create-pillar.ts';
 import type { UpdateDraft } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
+import { hasFields } from './field-merge.ts';
 import { getScopeMinion, MERGE_OPTIONS_PILLAR } from './scope.ts';
 import type { CreateTask } from './task.ts';
 

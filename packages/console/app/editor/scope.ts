@@ -6,7 +6,7 @@ import { formatReference, isGeneratedName, valueToOutline } from '@colonnade/val
 import { callApi, canReadEstate } from '../api/client.ts';
 import { PAGE_SIZE, readPages } from '../api/load.ts';
 import { toPolicyDefinition } from '../lib/policies.ts';
-import { hasFields } from './by-field.ts';
+import { hasFields } from './field-merge.ts';
 import type { MinionId } from './task.ts';
 
 /** The name of the pillar that configures how other pillars are merged. */

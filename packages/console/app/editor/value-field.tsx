@@ -3,10 +3,10 @@ import type { EditorView } from '@codemirror/view';
 import type { Value } from '@colonnade/value/json';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { useAction } from '../api/load.ts';
-import { Button } from '../parts/controls.tsx';
-import { ActionError } from '../parts/states.tsx';
+import { Button } from '../components/controls.tsx';
+import { ActionError } from '../components/states.tsx';
 import { Checkbox, RadioGroup } from './choices.tsx';
-import { CodeEditor, goToLine } from './code.tsx';
+import { CodeEditor, goToLine } from './code-editor.tsx';
 import {
   type EditorDiagnostic,
   type EditorEntry,

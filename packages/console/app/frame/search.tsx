@@ -1,10 +1,10 @@
 import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
-import { navigate } from '../lib/address.ts';
-import { Button } from '../parts/controls.tsx';
-import { Icon } from '../parts/icon.tsx';
-import { type SearchHit, searchEverything } from './find.ts';
+import { Button } from '../components/controls.tsx';
+import { Icon } from '../components/icon.tsx';
+import { navigate } from '../lib/router.ts';
+import { type SearchHit, searchEverything } from './global-search.ts';
 
 /** The search button and the Ctrl-K dialog. */
 export function Search() {

@@ -2,9 +2,9 @@ import { useEffect, useState } from 'preact/hooks';
 import { callApi, hasStatus, sendRequest, signInNote, user } from '../api/client.ts';
 import { completeIssuerSignIn, redirectToIssuer } from '../api/issuer.ts';
 import { resumeSession, signIn } from '../api/session.ts';
-import { route, setQuery } from '../lib/address.ts';
+import { showToast } from '../components/toast.tsx';
 import { useFocus } from '../lib/keyboard.ts';
-import { showToast } from '../parts/toast.tsx';
+import { route, setQuery } from '../lib/router.ts';
 
 /** Signs in with the issuer's response, the cookie, or the link that `npm start` prints. */
 export async function signInAtStart(): Promise<void> {

@@ -1,13 +1,13 @@
+import { disconnectedSince } from '../api/change-stream.ts';
 import { user } from '../api/client.ts';
-import { disconnectedSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
-import { DraftsMenu } from '../editor/waiting.tsx';
-import { linkTo } from '../lib/address.ts';
+import { Button } from '../components/controls.tsx';
+import { Icon } from '../components/icon.tsx';
+import { describeRoles } from '../components/states.tsx';
+import { DraftsMenu } from '../editor/drafts-menu.tsx';
 import { formatTimeOfDay } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
-import { Button } from '../parts/controls.tsx';
-import { Icon } from '../parts/icon.tsx';
-import { describeRoles } from '../parts/states.tsx';
+import { linkTo } from '../lib/router.ts';
 import { listAvailableScreens, listShortcutScreens } from './screens.ts';
 import { Search } from './search.tsx';
 

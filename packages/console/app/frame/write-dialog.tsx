@@ -2,10 +2,10 @@ import { pluralize } from '@colonnade/contracts/words';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { type WriteDecision, type WritePrompt, type WriteTarget, writePrompts } from '../api/write.ts';
+import { ConfirmForm } from '../components/confirm.tsx';
+import { Button } from '../components/controls.tsx';
+import { useReason } from '../components/reason.tsx';
 import { describeScope } from '../lib/scopes.ts';
-import { ConfirmForm } from '../parts/confirm.tsx';
-import { Button } from '../parts/controls.tsx';
-import { useReason } from '../parts/reason.tsx';
 
 /**
  * Asks the user how a write should proceed. The form that started the write stays open behind the dialog, with its

@@ -1,6 +1,6 @@
 import type { TgtType } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { linkTo } from './address.ts';
+import { linkTo } from './router.ts';
 
 /** The display name of each target type. The API's `root` is the scope `base`. */
 export const TARGET_LABELS: Record<TgtType, string> = {

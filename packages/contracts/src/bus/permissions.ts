@@ -22,8 +22,8 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../events/service-events.ts';
-import { peerSubject } from '../health/fitness.ts';
 import { estateRecordOutcomes, estateRecordVerdicts } from '../health/minion-states.ts';
+import { peerSubject } from '../health/peer-messages.ts';
 import { VITALS_SUBJECT } from '../health/vitals.ts';
 import {
   HOOK_HISTORY_PREFIX,

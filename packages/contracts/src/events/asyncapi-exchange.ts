@@ -10,7 +10,7 @@ import {
   DELIVERED_EVENT,
   TRACE_HEADERS,
   WEBHOOK,
-} from './outside.ts';
+} from './external-schemas.ts';
 
 const zStoredReply = z.object({
   stream: z.string(),

@@ -38,7 +38,7 @@ export * from './effects.ts';
 export * from './estate-files.ts';
 export * from './explain.ts';
 export * from './exposure.ts';
-export * from './field-texts.ts';
+export * from './field-descriptions.ts';
 export * from './file-scope.ts';
 export * from './history.ts';
 export * from './hooks.ts';

@@ -95,7 +95,7 @@ type OperationSpec<P, Q, B, A> = {
    * The headers that only some requests need, each with a description of when it is needed. The handler checks them.
    */
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
-  /** Descriptions of the query and body fields that `field-texts.ts` does not cover. */
+  /** Descriptions of the query and body fields that `field-descriptions.ts` does not cover. */
   fields?: Readonly<Record<string, string>>;
   example?: OperationExample;
   /** Examples that are run but not published, because other examples need what they create. */

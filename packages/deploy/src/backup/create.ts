@@ -1,7 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { recordMissingHosts } from '../hosts/missing.ts';
+import { recordMissingHosts } from '../hosts/missing-hosts.ts';
 import { pauseParts } from '../hosts/pause.ts';
 import { downloadFromHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';

@@ -3,8 +3,8 @@ import type { Installation } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
 import { recordTimestamp, requireOwnCluster } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
-import { runTestRestore, type TestRestoreResult } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
+import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
 
 /**
  * Runs a test restore on this machine and records the result for `doctor`. Changes nothing else.

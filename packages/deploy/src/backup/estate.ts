@@ -5,8 +5,8 @@ import { formatQuantity } from '@colonnade/contracts';
 import { type CopyReport, copyStore, type EstateLocation, openSqliteSource } from '@colonnade/estate-store';
 import { downloadFromHost, runOnHost } from '../hosts/shell.ts';
 import { getStateDir, type Installation, usesSqlite } from '../installation.ts';
-import { createTempDir } from '../scratch.ts';
 import { getMongodbEstateLocation } from '../servers/mongodb.ts';
+import { createTempDir } from '../temp-dir.ts';
 import { createDamageError } from './damage.ts';
 import { ESTATE_FILE } from './manifest.ts';
 

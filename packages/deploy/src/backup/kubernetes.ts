@@ -12,14 +12,14 @@ import { getRootKeyId } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
 import { buildServerBackupPod, buildVolumeBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
-import { recordServerLayout } from '../runtimes/kubernetes/same-servers.ts';
+import { recordServerLayout } from '../runtimes/kubernetes/server-layout.ts';
 import { OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
 import { LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
-import { restoreOperatorFiles } from './own-files.ts';
+import { restoreOperatorFiles } from './operator-files.ts';
 import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutSignal } from './pods.ts';
 import type { BackupSource } from './source.ts';
 

@@ -9,21 +9,21 @@ import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
 import { listMastersToRenew } from '../masters.ts';
-import { requireReferencedFiles } from '../named-files.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
-import { assertTokenStaysRetired, deleteRetiredAdminToken } from '../retirement.ts';
+import { requireReferencedFiles } from '../referenced-files.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
-import { requireEmptyDatabase } from '../servers/outside-mongodb.ts';
+import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
+import { assertTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
 import { recordProvenBackup, testRestoreOrClearRecord } from './drill.ts';
 import { loadEstate, readBackupMasters } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
-import { restoreOperatorFiles } from './own-files.ts';
-import type { TestRestoreResult } from './prove.ts';
+import { restoreOperatorFiles } from './operator-files.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
+import type { TestRestoreResult } from './trial-restore.ts';
 import { deleteProtectorFiles, isUnprotecting, writePlainKeys } from './unprotect.ts';
 
 type RestoreOptions = {

@@ -1,7 +1,7 @@
 import type { Installation, Instance } from '../installation.ts';
 import { isService, type Part } from '../parts.ts';
 import type { FileMap } from '../text.ts';
-import { buildHostsFile } from './host-names.ts';
+import { buildHostsFile } from './hosts-file.ts';
 import { buildMongodbFiles } from './mongodb.ts';
 import { buildExchangeFiles, buildNatsFiles } from './nats.ts';
 import { buildMongodbScripts } from './pod-scripts/mongodb.ts';

@@ -2,7 +2,7 @@
 // never sees a pillar or an event.
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import { ensureCaCertificate } from '../certificates.ts';
-import type { DeployConfig } from '../description.ts';
+import type { DeployConfig } from '../deploy-config.ts';
 import { type Installation, listHosts } from '../installation.ts';
 import { type FileMap, sha256 } from '../text.ts';
 import { BRIDGE_NAME } from './redis.ts';

@@ -14,10 +14,10 @@ import {
 import { DEFAULT_PORTS, getConfigDir, type Service } from '../parts.ts';
 import { renderPathExport } from '../shipped/path-line.ts';
 import { type FileMap, shellQuote } from '../text.ts';
+import { EXTERNAL_MONGODB_CA_FILE, getExternalUsername } from './external-mongodb.ts';
 import { buildMongodbUrl, DATABASE_NAME } from './mongodb.ts';
 import { buildNatsUrl } from './nats.ts';
-import { EXTERNAL_MONGODB_CA_FILE, getExternalUsername } from './outside-mongodb.ts';
-import { buildHookInstaller, HOOKS_DIR_NAME, readOperatorFiles } from './own-files.ts';
+import { buildHookInstaller, HOOKS_DIR_NAME, readOperatorFiles } from './operator-files.ts';
 import { buildPodRoleScript } from './pod-scripts/roles.ts';
 import { buildRootKeySettings, getProtectedKeyFiles } from './root-key.ts';
 import { buildSignInSettings } from './sign-in.ts';

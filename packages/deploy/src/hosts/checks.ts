@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { HEALTH_CHECKS } from '@colonnade/contracts';
+import type { DoctorFinding } from '../doctor-finding.ts';
 import { getStateDir, type Installation, type Instance, listPartsOnHost } from '../installation.ts';
-import type { DoctorFinding } from '../look.ts';
 import { getConfigDir, type Part } from '../parts.ts';
 import { getErrorMessage } from '../text.ts';
 import { getRuntime } from './install.ts';

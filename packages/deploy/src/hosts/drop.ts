@@ -1,5 +1,5 @@
 import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
-import { isExternalMongodbPassword } from '../config/outside-mongodb.ts';
+import { isExternalMongodbPassword } from '../config/external-mongodb.ts';
 import { extractCredentials } from '../credentials.ts';
 import { filterReachable, type Installation, isBootstrapTokenRetired, isStateless } from '../installation.ts';
 import { CONFIG_ROOT, PARTS, SERVERS, STATE_ROOT } from '../parts.ts';

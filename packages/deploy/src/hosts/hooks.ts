@@ -7,9 +7,9 @@ import {
   parseInstalledHooks,
   REFRESH_HOOKS,
   readTextFiles,
-} from '../config/own-files.ts';
+} from '../config/operator-files.ts';
+import type { DoctorFinding } from '../doctor-finding.ts';
 import { filterReachable, getStateDir, type Installation, listHosts } from '../installation.ts';
-import type { DoctorFinding } from '../look.ts';
 import { sha256 } from '../text.ts';
 import { type InstalledInstance, readInstalled } from './installed.ts';
 import { runOnHost } from './shell.ts';

@@ -5,7 +5,7 @@ import { filterReachable, type Installation, listHosts, listInstances } from '..
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
 import { getRootKeyId, hasRootKey, isRotationRequested, listRootKeyIds } from '../root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
-import { requireExternalMongodbUsers } from '../servers/outside-mongodb.ts';
+import { requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
 import { checkRuntimeSources, uploadRuntimes } from '../shipped/upload.ts';
 import { getErrorMessage } from '../text.ts';
 import { pullImages } from './images.ts';

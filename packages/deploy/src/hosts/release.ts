@@ -8,8 +8,8 @@ import { hashAndVerify } from '../checksums.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { listRuntimeFiles, packRelease } from '../release-files.ts';
-import { createTempDir } from '../scratch.ts';
 import { renderPathExport } from '../shipped/path-line.ts';
+import { createTempDir } from '../temp-dir.ts';
 import { runOnHost } from './shell.ts';
 
 export const CODE_ROOT = '/opt/colonnade';

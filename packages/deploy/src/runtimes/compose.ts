@@ -1,4 +1,4 @@
-import { buildHostsFile, HOSTS_FILE } from '../config/host-names.ts';
+import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import {
   getAccount,
   getImage,

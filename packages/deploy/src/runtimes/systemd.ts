@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { buildHostsFile, HOSTS_FILE } from '../config/host-names.ts';
+import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import { getTpmFileName, listTpmFiles, TPM_DIR, TPM_FAILURE_FILE } from '../config/root-key.ts';
 import {
   getAccount,

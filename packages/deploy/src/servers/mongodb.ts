@@ -5,8 +5,8 @@ import {
   parseEstateLocation,
 } from '@colonnade/estate-store';
 import { type Db, MongoClient } from 'mongodb';
+import { getExternalMongodbLocation } from '../config/external-mongodb.ts';
 import { buildMongodbUrl, DATABASE_NAME } from '../config/mongodb.ts';
-import { getExternalMongodbLocation } from '../config/outside-mongodb.ts';
 import { filterReachable, type Installation, listAddresses, listHosts } from '../installation.ts';
 
 const buildDirectUrl = (site: Installation, host: string) =>

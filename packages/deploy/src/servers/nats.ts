@@ -20,7 +20,7 @@ import {
   listWorkloads,
 } from '../installation.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
-import { listUnmonitoredCertificates } from '../unseen-certificates.ts';
+import { listUnmonitoredCertificates } from '../unmonitored-certificates.ts';
 
 /** A silent bus logger, for commands that report errors themselves. */
 export const SILENT_LOGGER = { info() {}, warn() {}, error() {} };

@@ -6,7 +6,7 @@ import { hasChecksum, hashAndVerify } from '../checksums.ts';
 import { buildLauncherScript, type Release } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
-import { createTempDir } from '../scratch.ts';
+import { createTempDir } from '../temp-dir.ts';
 import { getErrorMessage } from '../text.ts';
 import { listMissingBuildTools, packRuntime } from './build.ts';
 import {

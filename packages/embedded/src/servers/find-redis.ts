@@ -1,4 +1,3 @@
-import type { ManualInstall } from './advice.ts';
 import { createBrewMethod } from './brew.ts';
 import { installDebianPackages } from './debian.ts';
 import {
@@ -8,6 +7,7 @@ import {
   type ServerBinary,
   type ServerSpec,
 } from './find-server.ts';
+import type { ManualInstall } from './install-advice.ts';
 import { type AptMirror, findMirror, formatReleaseName } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 

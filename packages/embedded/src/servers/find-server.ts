@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { getManualInstallDir, type ManualInstall, suggestInstallCommand } from './advice.ts';
+import { getManualInstallDir, type ManualInstall, suggestInstallCommand } from './install-advice.ts';
 import { withProgress } from './progress.ts';
 import {
   findOnPath,

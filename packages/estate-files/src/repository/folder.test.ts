@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeOrdered, zFileRecord } from '@colonnade/contracts';
-import { computePull } from './pull-into.ts';
+import { computePull } from './compute-pull.ts';
 import { readEstateFolder } from './read-folder.ts';
 
 type Files = Readonly<Record<string, string>>;

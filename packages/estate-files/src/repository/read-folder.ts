@@ -21,9 +21,9 @@ import {
 } from '@colonnade/value';
 import { decodeOutlineKey, describeFieldPath } from '@colonnade/value/outline';
 import { isPlainMapping } from '../read-sls.ts';
-import { classifyEstateFile, getScopeStem, hasDerivedName, parseScopeStem } from './places.ts';
 import { type FileFindings, type ParsedFile, parseEstateFile, runFileCheck } from './read-file.ts';
 import { getSchemaEntries, parseSchemaEntry } from './schemas.ts';
+import { classifyEstateFile, getScopeStem, hasDerivedName, parseScopeStem } from './scope-paths.ts';
 import { type FolderSettings, zFolderSettings } from './settings.ts';
 
 export const PILLAR_SECTIONS = ['pillars', 'hidden'] as const;

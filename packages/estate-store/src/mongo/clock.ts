@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
-import type { Clock } from '../records/traces.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 import type { ClaimMarks } from '../rules/claims.ts';
 import type { ClockState as AnyClock } from '../rules/clock.ts';
 import { assertSchemaSupported, REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';

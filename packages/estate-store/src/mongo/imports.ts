@@ -9,7 +9,7 @@ import {
 import { getPillarValue, type PackedMutation, packMutation } from '../mutations/mutations.ts';
 import { checkTarget } from '../mutations/pillars.ts';
 import type { PillarDraft, Tx } from '../mutations/tx.ts';
-import { packText, unpackText } from '../records/text.ts';
+import { packText, unpackText } from '../records/value-text.ts';
 import { getKid } from '../rules/key-use.ts';
 import { toMinionKey } from '../rules/page.ts';
 import { checkMinionTarget, checkPidUnused, getRequiredTarget } from '../rules/pillar-target.ts';

@@ -2,7 +2,7 @@ import { splitKeyOrder } from '@colonnade/contracts';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
 import { type KeyWrites, type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
-import { packText } from '../records/text.ts';
+import { packText } from '../records/value-text.ts';
 import { keyInUseError } from '../rules/key-use.ts';
 import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
 import type { ClockDocument, RewrapDocument, Tables } from './connection.ts';

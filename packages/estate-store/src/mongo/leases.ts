@@ -1,6 +1,6 @@
 import { type Collection, Long } from 'mongodb';
 import type { EstateStore } from '../port.ts';
-import type { Lease } from '../records/traces.ts';
+import type { Lease } from '../records/bookkeeping.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { LeaseDocument } from './documents.ts';
 import { INDEX } from './schema.ts';

@@ -9,7 +9,7 @@ import {
   type Table,
 } from '../records/records.ts';
 import type { RangeCondition, Where } from '../records/rows.ts';
-import { unpackText } from '../records/text.ts';
+import { unpackText } from '../records/value-text.ts';
 import { parseMinionCursor, toMinionKey } from '../rules/page.ts';
 import { toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX } from './schema.ts';

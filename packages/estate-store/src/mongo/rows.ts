@@ -1,10 +1,10 @@
 import { CLOCK_JUMP_LIMITS } from '@colonnade/contracts/basics';
 import { stringifyCanonical } from '@colonnade/value';
 import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
+import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { PillarRecord } from '../records/pillars.ts';
 import { getRowKey, type RowByTable, type Table } from '../records/records.ts';
 import type { RowQuery, RowStore } from '../records/rows.ts';
-import type { ChangeKey } from '../records/traces.ts';
 import { REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, HistoryDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar } from './documents.ts';

@@ -14,7 +14,7 @@ import {
 } from './errors.ts';
 import { buildRetryPolicy } from './retry.ts';
 import { runTransaction, type TransactionGroup } from './transaction.ts';
-import { createWriterRegistration } from './unblock.ts';
+import { createWriterRegistration } from './writer-registration.ts';
 
 /** One write inside a transaction. It runs again whenever the transaction is retried. */
 export type WriteJob<T> = (group: TransactionGroup) => Promise<T>;

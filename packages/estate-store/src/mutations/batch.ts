@@ -1,10 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import { packText } from '../records/text.ts';
-import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/traces.ts';
+import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/bookkeeping.ts';
+import { packText } from '../records/value-text.ts';
 import { assertNoClosedKids, listKids } from '../rules/key-use.ts';
-import { saveReason } from './former.ts';
-import { writeGuardedTick } from './guard.ts';
 import {
   applyMutation,
   getPillarValue,
@@ -13,6 +11,8 @@ import {
   type PackedMutation,
   packMutation,
 } from './mutations.ts';
+import { writeGuardedTick } from './protection-guard.ts';
+import { saveReason } from './record-history.ts';
 import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed } from './tx.ts';
 

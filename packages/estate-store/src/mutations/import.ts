@@ -1,13 +1,13 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import type { Awaitable } from '../records/await.ts';
-import { packText } from '../records/text.ts';
-import type { Clock, OutboxDraft } from '../records/traces.ts';
+import type { Awaitable } from '../records/awaitable.ts';
+import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
+import { packText } from '../records/value-text.ts';
 import { assertNoClosedKids } from '../rules/key-use.ts';
 import { packEvents } from './batch.ts';
-import { saveReason } from './former.ts';
-import { writeGuardedTick } from './guard.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
+import { writeGuardedTick } from './protection-guard.ts';
+import { saveReason } from './record-history.ts';
 import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 

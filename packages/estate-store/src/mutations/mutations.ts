@@ -1,6 +1,6 @@
 import { hasOutline } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import { packFields } from '../records/text.ts';
+import { packFields } from '../records/value-text.ts';
 import { type CollectionMutation, collectionMutations } from './collections.ts';
 import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { toAppliedKey } from '../records/former.ts';
+import { toAppliedKey } from '../records/record-history.ts';
 import type { RepositoryRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { checkExpectedTick } from '../rules/expect.ts';

@@ -1,7 +1,7 @@
 import { ColonnadeError, collectionEnv, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
 import type { SchemaRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import { savePreviousState } from './former.ts';
+import { savePreviousState } from './record-history.ts';
 import { requireReviews } from './reviews.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 

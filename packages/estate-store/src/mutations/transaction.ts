@@ -1,7 +1,7 @@
-import type { Awaitable } from '../records/await.ts';
+import type { Awaitable } from '../records/awaitable.ts';
+import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
 import type { ProtectionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { Clock, OutboxDraft } from '../records/traces.ts';
 import type { WriteBasis } from '../rules/claims.ts';
 import type { ProtectionClearance } from '../rules/protection.ts';
 import type { Packed, Tx } from './tx.ts';

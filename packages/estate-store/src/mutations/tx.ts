@@ -1,9 +1,9 @@
 import type { Value } from '@colonnade/value';
-import type { Awaitable } from '../records/await.ts';
+import type { Awaitable } from '../records/awaitable.ts';
+import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { PillarAddress, PillarRecord, VersionOp } from '../records/pillars.ts';
 import type { JsonField } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { ChangeKey } from '../records/traces.ts';
 
 /**
  * The tick that a record is expected to have. `absent` means that the record must not exist. Undefined means that it

@@ -1,6 +1,6 @@
 import { parseEnv } from '@colonnade/contracts/basics';
+import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { ChangeKey } from '../records/traces.ts';
 import { toMinionKey } from '../rules/page.ts';
 
 /** Returns the last tick up to `clock` that may have changed a minion's pillar. It can be too late, but never too early. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../records/bookkeeping.ts';
 import type { CollectionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { Clock } from '../records/traces.ts';
 import type { ClockState } from '../rules/clock.ts';
 import { readChangedKeys } from './snapshot.ts';
 

@@ -1,5 +1,5 @@
 import type { ProposalState } from '@colonnade/contracts';
-import type { Awaitable } from '../records/await.ts';
+import type { Awaitable } from '../records/awaitable.ts';
 import {
   getRowKey,
   type MinionRecord,

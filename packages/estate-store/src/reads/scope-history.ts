@@ -1,7 +1,7 @@
 // Consistent reads of a scope's history: the pillars that were in it, and their versions without values.
 import type { HistoryStore, ScopePage } from '../port-history.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { Clock } from '../records/traces.ts';
 
 type ScopePageQuery = Parameters<HistoryStore['readScopePage']>[1];
 

@@ -1,6 +1,6 @@
 import type { EstateQuery, EstateSnapshot } from '../port.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { Clock } from '../records/traces.ts';
 import { type ClockState, inferChangesFromClock, MAX_CHANGED_KEYS } from '../rules/clock.ts';
 import { toMinionKey } from '../rules/page.ts';
 

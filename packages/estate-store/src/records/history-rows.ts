@@ -1,4 +1,4 @@
-import type { Awaitable } from './await.ts';
+import type { Awaitable } from './awaitable.ts';
 import type { VersionMetadata } from './pillars.ts';
 
 /**

@@ -6,9 +6,9 @@ import type {
   SignInIdentity,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
+import type { Lease, NoteRow, OutboxRow, PreviousStateRow, SavedResponse } from './bookkeeping.ts';
 import type { MinionStateRow, ReportRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
-import type { Lease, NoteRow, OutboxRow, PreviousStateRow, SavedResponse } from './traces.ts';
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,

@@ -1,8 +1,8 @@
-import type { Awaitable } from './await.ts';
+import type { Awaitable } from './awaitable.ts';
+import type { ChangeKey } from './bookkeeping.ts';
 import type { HistoryRows } from './history-rows.ts';
 import type { HistoryFloor, PillarRecord } from './pillars.ts';
 import type { JsonField, Records, RecordTable, RowByTable, Table } from './records.ts';
-import type { ChangeKey } from './traces.ts';
 
 type Scalar = string | number | boolean;
 

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Awaitable } from '../records/await.ts';
-import type { Clock } from '../records/traces.ts';
+import type { Awaitable } from '../records/awaitable.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 import type { ClockState } from './clock.ts';
 
 // A change is validated before its transaction starts, so two changes could each pass validation and together break a

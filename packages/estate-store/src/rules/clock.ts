@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Clock } from '../records/traces.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 
 /** The clock as a transaction sees it. Changes at or before `changesFloor` are no longer stored. */
 export type ClockState = Clock & { changesFloor: number };

@@ -4,7 +4,7 @@ import {
   ROUTINE_WRITE_KINDS,
   type RoutineWriteKind,
 } from '@colonnade/contracts/basics';
-import type { Awaitable } from '../records/await.ts';
+import type { Awaitable } from '../records/awaitable.ts';
 import type {
   CollectionRecord,
   MasterRecord,

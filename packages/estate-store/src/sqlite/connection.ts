@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { stringifyCanonical } from '@colonnade/value';
-import { unpackText } from '../records/text.ts';
+import { unpackText } from '../records/value-text.ts';
 
 /** A connection with its prepared statements. It offers no iterators, because an open iterator pins an old snapshot. */
 export type Db = {

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
-import { unpackText } from '../records/text.ts';
+import { unpackText } from '../records/value-text.ts';
 import { keyInUseError } from '../rules/key-use.ts';
 import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
 import type { Db } from './connection.ts';

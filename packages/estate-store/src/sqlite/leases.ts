@@ -1,4 +1,4 @@
-import type { Lease } from '../records/traces.ts';
+import type { Lease } from '../records/bookkeeping.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { Db } from './connection.ts';
 import type { WriterJobs } from './protocol.ts';

@@ -1,10 +1,10 @@
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedChange } from '../mutations/import.ts';
-import type { MinionEvidence } from '../mutations/note-minions.ts';
+import type { MinionEvidence } from '../mutations/record-minion-evidence.ts';
 import type { BatchHeader } from '../mutations/transaction.ts';
 import type { Retention } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
-import type { Clock, Lease } from '../records/traces.ts';
+import type { Clock, Lease } from '../records/bookkeeping.ts';
 import type { PackedError } from './errors.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Awaitable } from '../records/await.ts';
-import type { Clock } from '../records/traces.ts';
+import type { Awaitable } from '../records/awaitable.ts';
+import type { Clock } from '../records/bookkeeping.ts';
 import { assertClockNotRewound, type ClockState } from '../rules/clock.ts';
 import { assertSchemaSupported } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';

@@ -13,7 +13,7 @@ import {
   type Table,
 } from '../records/records.ts';
 import type { RangeCondition, RowQuery, Where } from '../records/rows.ts';
-import { unpackText } from '../records/text.ts';
+import { unpackText } from '../records/value-text.ts';
 import { parseMinionCursor } from '../rules/page.ts';
 import { selectAddedColumn, selectValue } from './columns.ts';
 import type { Db } from './connection.ts';

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
-import type { ChangeKey, Clock } from '../records/traces.ts';
+import type { ChangeKey, Clock } from '../records/bookkeeping.ts';
 import { type ClaimMarks, checkBasis, getClaimsToStore, updateClaimMarks } from '../rules/claims.ts';
 import type { ClockState } from '../rules/clock.ts';
 import type { Db } from './connection.ts';

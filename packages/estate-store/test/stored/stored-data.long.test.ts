@@ -10,7 +10,7 @@ import { BSON, type Db, type Document, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo } from '../../../../test/support/mongo.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
-import { dumpEstate, seedEstate } from './fill.ts';
+import { dumpEstate, seedEstate } from './seed-estate.ts';
 
 /**
  * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `seedEstate`, and produced `estate.txt` from both with

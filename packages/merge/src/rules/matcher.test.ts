@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { CollectionRule } from '@colonnade/contracts';
 import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { matchesRule, type RuleCandidate } from './holds.ts';
+import { matchesRule, type RuleCandidate } from './evaluate.ts';
 import { createRuleMatcher } from './matcher.ts';
 
 const createStringArbitrary = (...units: string[]) =>

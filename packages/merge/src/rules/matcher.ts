@@ -1,6 +1,6 @@
 // Finds the rules that match a minion without evaluating them all, because large fleets also have many rules.
 import type { CollectionRule } from '@colonnade/contracts';
-import { getCandidateField, matchesRule, type RuleCandidate, toFactItems } from './holds.ts';
+import { getCandidateField, matchesRule, type RuleCandidate, toFactItems } from './evaluate.ts';
 import { toLikeStrings } from './like.ts';
 
 /** A text that a field must begin with. `isLike` compares the way that the `like` operator does. */

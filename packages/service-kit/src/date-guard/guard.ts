@@ -1,8 +1,8 @@
 import { CLOCK_JUMP_LIMITS, ColonnadeError, type DateJump } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
-import type { DateStore } from './memory.ts';
-import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './rule.ts';
+import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './date-mark.ts';
+import type { DateStore } from './store.ts';
 
 /** Keeps a wrong date from deleting anything. */
 export type DateGuard = {

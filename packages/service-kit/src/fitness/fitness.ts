@@ -5,8 +5,8 @@ import type { PeerChannel } from '@colonnade/contracts';
 import { createHealth, type Health } from '../health.ts';
 import { type NextRound, startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
+import { createFitnessEvaluator, type FitnessVerdict } from './evaluator.ts';
 import { joinPeers, PEER_POLL_INTERVAL_MS } from './peers.ts';
-import { createFitnessEvaluator, type FitnessVerdict } from './rule.ts';
 
 export type FitnessOptions = {
   service: string;

@@ -1,2 +1,2 @@
-export { checkJson, type NeededFileRule, trackFileCopies } from './copies.ts';
+export { checkJson, type NeededFileRule, trackFileCopies } from './file-copies.ts';
 export { listLostFiles, type NeededFile, registerNeededFiles } from './needed-files.ts';

@@ -1,5 +1,5 @@
 import type { Settings } from '../config.ts';
-import { checkJson, type NeededFileRule } from './copies.ts';
+import { checkJson, type NeededFileRule } from './file-copies.ts';
 
 /** pillar-api starts without these files once they have been used, so they may have been deleted on purpose. */
 const ONE_TIME_SETTINGS = ['CONSOLE_CODE_FILE', 'BOOTSTRAP_TOKEN_FILE'];

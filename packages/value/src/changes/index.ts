@@ -1,6 +1,8 @@
 // Turns changes into text for people. The terminal, Markdown and the console only style it. Also runs in the browser.
 
-export { type DiffLine, formatDiffLine } from './lines.ts';
+export { describeAffectedMinions, describeCoverage, MAX_NAMED_MINIONS } from './affected-minions.ts';
+export { type DiffLine, formatDiffLine } from './diff-lines.ts';
+export { escapeName } from './escape.ts';
 export { withProtectedMinions } from './protections.ts';
 export { getVersionVerb, isRotation } from './verbs.ts';
 export {
@@ -10,5 +12,3 @@ export {
   effectSideToOutline,
   formatInlineChange,
 } from './view.ts';
-export { escapeName } from './visible.ts';
-export { describeAffectedMinions, describeCoverage, MAX_NAMED_MINIONS } from './who.ts';

@@ -1,8 +1,8 @@
-import { orderedEntries } from '../order.ts';
+import { orderedEntries } from '../key-order.ts';
 import { decodeOutlineKey, getMarkerContent, getMarkerTag, isMarker } from '../outline/markers.ts';
 import { formatOutline } from '../outline/text.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
-import { escapeJsonForDisplay, escapeLine } from './visible.ts';
+import { escapeJsonForDisplay, escapeLine } from './escape.ts';
 
 export function isMultiline(value: Value | undefined): value is string {
   return typeof value === 'string' && value.slice(0, -1).includes('\n');

@@ -1,4 +1,4 @@
-import { valuesIdentical } from '../order.ts';
+import { valuesIdentical } from '../key-order.ts';
 import { stripGeneratedState } from '../outline/generated.ts';
 import type { Value } from '../value.ts';
 

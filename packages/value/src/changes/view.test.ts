@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toOrderedObject } from '../order.ts';
+import { toOrderedObject } from '../key-order.ts';
 import { buildGenerateMarker, createMarker } from '../outline/index.ts';
 import { parseValue } from '../parse.ts';
 import type { Value } from '../value.ts';

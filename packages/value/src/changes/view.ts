@@ -1,8 +1,10 @@
 import { diffArrays } from 'diff';
-import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from '../order.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from '../key-order.ts';
 import { listMarkers } from '../outline/fields.ts';
 import { getMarkerTag, isScalarTag, outlineToValue, valueToOutline } from '../outline/markers.ts';
 import type { Value, ValueObject } from '../value.ts';
+import { type DiffLine, diffLines } from './diff-lines.ts';
+import { describeLookalikes } from './escape.ts';
 import {
   formatKey,
   formatOneLine,
@@ -11,9 +13,7 @@ import {
   isMultiline,
   toEscapedLines,
 } from './layout.ts';
-import { type DiffLine, diffLines } from './lines.ts';
 import { isRotation } from './verbs.ts';
-import { describeLookalikes } from './visible.ts';
 
 /** Two outlines. An addition has no `before`, and a removal has no `after`. */
 export type ChangeSides = { before?: Value | undefined; after?: Value | undefined };

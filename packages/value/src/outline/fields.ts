@@ -1,5 +1,5 @@
 import { ValueError } from '../errors.ts';
-import { orderedEntries, toOrderedObject } from '../order.ts';
+import { orderedEntries, toOrderedObject } from '../key-order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
 import {
   createMarker,

@@ -1,4 +1,4 @@
-import { orderedEntries, toOrderedObject } from '../order.ts';
+import { orderedEntries, toOrderedObject } from '../key-order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stringifyOrdered } from '../canonical.ts';
-import { parseUserInput } from '../typed.ts';
+import { parseUserInput } from '../parse-input.ts';
 import { asOutlineYaml } from '../yaml-read.ts';
 import { findMarkerTags } from '../yaml-tags.ts';
 import { outlineToFlowYaml, outlineToYaml } from '../yaml-write.ts';

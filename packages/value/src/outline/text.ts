@@ -1,5 +1,5 @@
 import { stringifyOrdered } from '../canonical.ts';
-import { orderedEntries } from '../order.ts';
+import { orderedEntries } from '../key-order.ts';
 import type { Value, ValueObject } from '../value.ts';
 import { getRecipe } from './generated.ts';
 import { decodeOutlineKey, getMarkerContent, getMarkerTag } from './markers.ts';

@@ -6,11 +6,11 @@ import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade
 import { acquireFileLock, type FileLock, type LockMonitor, monitorLock } from '@colonnade/service-kit';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
+import { type BatchWriterOptions, createBatchWriter } from '../file/batch-writer.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
+import { createPersister } from '../file/persister.ts';
 import type { RetentionOptions } from '../file/prune.ts';
-import { type BatchWriterOptions, createBatchWriter } from '../file/take-batch.ts';
-import { createPersister } from '../file/write-in-turn.ts';
 import type { LogWriter } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { SinkBackend } from './backend.ts';

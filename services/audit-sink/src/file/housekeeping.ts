@@ -7,6 +7,7 @@ import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { buildRemovalEntry } from './open-log.ts';
+import type { Persister } from './persister.ts';
 import {
   cacheLatestTimes,
   pruneRotated,
@@ -14,7 +15,6 @@ import {
   type RetentionOptions,
   removeDrafts,
 } from './prune.ts';
-import type { Persister } from './write-in-turn.ts';
 import type { LogWriter } from './writer.ts';
 
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */

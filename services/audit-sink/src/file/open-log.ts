@@ -4,11 +4,11 @@ import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, type AuditGap, buildGapEvent, encodeText, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogEntry } from './chunk.ts';
-import { findUnreportedGap } from './first-record.ts';
 import { readLostLines } from './journal-end.ts';
 import { formatLegacyLine, type LogFormat } from './line-format.ts';
 import type { RemovedRange } from './prune.ts';
 import { recoverLog } from './recover.ts';
+import { findUnreportedGap } from './unreported-gap.ts';
 import { createLogWriter, type LogWriter } from './writer.ts';
 
 export type OpenLogOptions = {

@@ -3,7 +3,7 @@ import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
 import type { CaRoot } from '../generate/key-pairs.ts';
 import type { KeyThread } from '../generate/thread.ts';
-import type { AuthorityStore, DecryptedAuthority } from './entries.ts';
+import type { AuthorityStore, DecryptedAuthority } from './authority-store.ts';
 
 const ROOT_VALID_MS = 3650 * 86_400_000;
 

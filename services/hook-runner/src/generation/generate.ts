@@ -11,13 +11,13 @@ import type {
 } from '../store/generation-store.ts';
 import { formatMinionName, type MinionName, type PendingChanges } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
+import type { MinionFailure } from './activate-policies.ts';
 import { compileMinions, fetchEstateTotals, findTouchedMinions } from './compile.ts';
 import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
 import { formatNodeIds, getInfoFiles, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
 import { createMinionStep } from './minion-step.ts';
 import type { RunningGeneration } from './progress.ts';
-import type { MinionFailure } from './put-policies.ts';
-import { removeDeletedMinionPolicies } from './remove-gone.ts';
+import { removeDeletedMinionPolicies } from './remove-deleted.ts';
 import { type MinionReport, reportMinions } from './report-minions.ts';
 import { computeRetryDelayMs } from './retry-delays.ts';
 import { createStopwatch, GENERATION_STEPS, type Stopwatch } from './step-times.ts';

@@ -3,9 +3,6 @@ import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
 import { formatMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { CompiledMinion } from './compile.ts';
-import type { GenerationHooks } from './generation-hooks.ts';
-import { serializePolicy } from './policy-text.ts';
 import {
   type ActivationContext,
   activatePolicies,
@@ -13,7 +10,10 @@ import {
   type NewPolicy,
   type NodeHooks,
   runFinishedHooks,
-} from './put-policies.ts';
+} from './activate-policies.ts';
+import type { CompiledMinion } from './compile.ts';
+import type { GenerationHooks } from './generation-hooks.ts';
+import { serializePolicy } from './policy-text.ts';
 import type { MinionDigest } from './report-minions.ts';
 import { GENERATION_STEPS } from './step-times.ts';
 

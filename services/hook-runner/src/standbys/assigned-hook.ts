@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { HookRunnerConfig } from '../config.ts';
-import { LEASE_HOLD_MS, LEASE_LOST_GRACE_MS } from '../lead/lease.ts';
+import { LEASE_HOLD_MS, LEASE_LOST_GRACE_MS } from '../leadership/lease.ts';
 import { buildEnvironment } from '../run/environment.ts';
 import { HOOK_EVENTS } from '../run/hook-events.ts';
 import type { Hook } from '../run/list-hooks.ts';

@@ -1,4 +1,4 @@
-import { LEASE_HOLD_MS, type ObservedLease } from '../lead/lease.ts';
+import { LEASE_HOLD_MS, type ObservedLease } from '../leadership/lease.ts';
 
 export type TermWatch = Disposable & {
   recordLease(lease: ObservedLease | undefined): void;

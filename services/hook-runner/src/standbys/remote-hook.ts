@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { LEASE_LOST_GRACE_MS, TAKEOVER_MS } from '../lead/lease.ts';
+import { LEASE_LOST_GRACE_MS, TAKEOVER_MS } from '../leadership/lease.ts';
 import type { HookOutcome } from '../run/run-hook.ts';
 import { buildEmptyOutcome } from '../run/run-hooks.ts';
 import type { RunnerMessage } from './messages.ts';

@@ -17,7 +17,7 @@ import {
 import type { GenerationStore } from '../store/generation-store.ts';
 import { formatMinionName } from '../store/touches.ts';
 import { comparePillars } from './diff-policies.ts';
-import { readBetweenSwaps, unreadablePoliciesError } from './read-settled.ts';
+import { readBetweenSwaps, unreadablePoliciesError } from './read-between-swaps.ts';
 
 /** How many recent generations to search when explaining why a minion's changes are still pending. */
 const RECENT_GENERATIONS = 50;

@@ -1,7 +1,6 @@
 import path from 'node:path';
 import { ColonnadeError, type hooksTry, parseServiceSource, serviceSource } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { toHookRun } from '../answer-run.ts';
 import type { HookRunnerConfig } from '../config.ts';
 import { getInfoFiles } from '../generation/info-files.ts';
 import { getPolicyFolders } from '../generation/policy-folders.ts';
@@ -10,6 +9,7 @@ import { buildEnvironment } from '../run/environment.ts';
 import { selectHooks } from '../run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
+import { toHookRun } from '../run-handler.ts';
 import type { Runner } from '../runner.ts';
 import { parseHookEventName } from './list-folders.ts';
 

@@ -9,11 +9,16 @@ import {
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import { annotateAudit } from '../estate/audit-annotations.ts';
 import { recordAuditChange } from '../estate/audit-changes.ts';
 import type { Actor, ChangeRequest, ProposalContent } from '../estate/pipeline-types.ts';
-import { annotateAudit } from '../estate/reasons.ts';
-import { type RotationDeps, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
+import {
+  type RotationDeps,
+  requireRotatable,
+  rotateAuthority,
+} from '../generated-values/rotate-authority.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { closeReplacedProposals } from './cleanup.ts';
 import { runDeferredSteps } from './deferred.ts';
 import { describeChanges } from './describe.ts';
 import { summarizeChanges } from './draft.ts';
@@ -21,7 +26,6 @@ import { toPass } from './gate.ts';
 import { getPersonName } from './people.ts';
 import type { ApprovalRequirement, PlannedProposal } from './plan.ts';
 import { buildProposalWrite, endProposal, type Proposal } from './proposal.ts';
-import { closeReplacedProposals } from './upkeep.ts';
 
 type Caller = { principal: Principal; actor: Actor; call: CallContext };
 

@@ -10,7 +10,7 @@ import {
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
-import { getExistingPid, getNewValue, withFinalValue } from '../effects/mutated.ts';
+import { getExistingPid, getNewValue, withFinalValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';

@@ -6,7 +6,7 @@ import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
-import { findRuleMemberships } from '../minions/membership/settle.ts';
+import { findRuleMemberships } from '../minions/membership/reconcile.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Estate['store'];

@@ -9,7 +9,7 @@ import {
 import { type EstateStore, getExplicitCollections, type PillarDraft } from '@colonnade/estate-store';
 import { fromPlain, stringifyCanonical, type Value } from '@colonnade/value';
 import { formatReference, parsePath, valueToOutline } from '@colonnade/value/outline';
-import { describePillarenv } from '../estate/name-env.ts';
+import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { PillarChange, RecordChange } from '../estate/pipeline-types.ts';
 import { toSchemaForm } from '../estate/schema-form.ts';
 import { buildChangeRows, buildMoveRow, type ComparedRecord } from '../git/change-rows.ts';

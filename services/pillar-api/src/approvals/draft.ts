@@ -8,19 +8,19 @@ import {
 } from '@colonnade/contracts';
 import { type Mutation, type ProtectionRecord, serializeProposedWrite } from '@colonnade/estate-store';
 import { toCanonicalBytes } from '@colonnade/value';
-import { getExistingPid } from '../effects/mutated.ts';
+import { getExistingPid } from '../effects/simulate-mutations.ts';
+import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ProposableWrite } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { getCurrentReason } from '../estate/reasons.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
 import { findSecretOffer } from '../git/offered-secrets.ts';
+import { closeProposal } from './cleanup.ts';
 import { describeChangesFromBase } from './outdated.ts';
 import { getPersonName, type Person } from './people.ts';
 import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
-import { closeProposal } from './upkeep.ts';
-import { buildProposalTrace } from './written.ts';
+import { buildProposalTrace } from './written-changes.ts';
 
 export type DraftDeps = Pick<Estate, 'store' | 'write'> & {
   config: { compatibility: Compatibility };

@@ -10,13 +10,13 @@ import {
 } from '@colonnade/estate-store';
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
+import { type ComparedMinion, findReach } from '../effects/affected-minions.ts';
 import { type BeforeAfter, type PillarComparison as Compared, mapBeforeAfter } from '../effects/compare.ts';
 import { getEffectRowKey } from '../effects/coverage.ts';
 import { findWholePillars, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
-import { type ComparedMinion, findReach } from '../effects/members.ts';
-import { getExistingPid, getMutatedMinionKey } from '../effects/mutated.ts';
-import { type EstateDiff, readMinions } from '../effects/read-change.ts';
+import { type EstateDiff, readMinions } from '../effects/estate-diff.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
+import { getExistingPid, getMutatedMinionKey } from '../effects/simulate-mutations.ts';
 import { createEffectsTally, MAX_LISTED_MINIONS } from '../effects/tally.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';

@@ -11,14 +11,14 @@ import {
   type TaskRecord,
 } from '@colonnade/estate-store';
 import { stringifyOrdered, type ValueObject } from '@colonnade/value';
+import { type ComparedMinion, streamAffectedMinions } from '../effects/affected-minions.ts';
 import { mapBeforeAfter } from '../effects/compare.ts';
 import type { WatcherFactory } from '../effects/effects.ts';
-import { findReferenceTargets } from '../effects/graph.ts';
-import { type ComparedMinion, streamAffectedMinions } from '../effects/members.ts';
-import { reachesMinions } from '../effects/mutated.ts';
-import { type EstateDiff, readEstateDiff } from '../effects/read-change.ts';
+import { type EstateDiff, readEstateDiff } from '../effects/estate-diff.ts';
+import { findReferenceTargets } from '../effects/reference-graph.ts';
+import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
-import { isGenerated } from '../generated/slots.ts';
+import { isGenerated } from '../generated-values/slots.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { SecretIds } from './secret-ids.ts';
 

@@ -14,9 +14,9 @@ import {
   type ProtectionRecord,
 } from '@colonnade/estate-store';
 import { resolvePerson } from '../auth/person.ts';
-import { catchHeldError, waitForTrialWrite } from '../estate/held.ts';
+import { annotateAudit, recordAuditResult } from '../estate/audit-annotations.ts';
+import { catchHeldError, waitForTrialWrite } from '../estate/held-writes.ts';
 import { type ApprovalGate, NoEmergency, Waiting, type WriteAttempt } from '../estate/pipeline-types.ts';
-import { annotateAudit, recordAuditResult } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
 import { createProposal, type DraftDeps, draftProposal } from './draft.ts';

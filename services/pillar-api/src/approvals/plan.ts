@@ -5,12 +5,12 @@ import {
   type ProtectionRecord,
   parseProposedWrite,
 } from '@colonnade/estate-store';
-import { getExistingPid, getNewValue } from '../effects/mutated.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
+import { getExistingPid, getNewValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeOutcome, ChangeRequest, EntryPoint, ProposalContent } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
+import { findScopesOfAuthority } from '../generated-values/rotate-authority.ts';
 import { computePlanDigest } from '../git/report.ts';
 import type { Kms } from '../kms/kms.ts';
 import { toReviewedProtection } from './emergencies.ts';

@@ -11,9 +11,9 @@ import {
   type PillarDraft,
   parseProposedWrite,
 } from '@colonnade/estate-store';
-import { computePillarAfter, getExistingPid, getWrittenPid } from '../effects/mutated.ts';
+import { computePillarAfter, getExistingPid, getWrittenPid } from '../effects/simulate-mutations.ts';
+import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
-import { describePillarenv } from '../estate/name-env.ts';
 import type { ProposalContent } from '../estate/pipeline-types.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { hasChangedSecrets } from './describe.ts';

@@ -13,13 +13,13 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { RecordChange } from '../estate/pipeline-types.ts';
 import { prepareApply } from './apply.ts';
+import { closeExpiredProposals } from './cleanup.ts';
+import { planWithCurrentRights } from './current-rights.ts';
 import { assertReviewable } from './draft.ts';
 import type { Person } from './people.ts';
 import { computeApprovalRequirement, type PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 import { findAcknowledgeable, findApprovalRefusal } from './rights.ts';
-import { planWithCurrentRights } from './standing.ts';
-import { closeExpiredProposals } from './upkeep.ts';
 
 const PROD: ProtectionRecord = {
   id: 'prod',

@@ -13,9 +13,9 @@ import {
   mapMarkers,
 } from '@colonnade/value/outline';
 import type { EffectsWatcher } from '../effects/effects.ts';
-import { findReferenceTargets } from '../effects/graph.ts';
+import { findReferenceTargets } from '../effects/reference-graph.ts';
 import { GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
-import { listCertificateRecipes } from '../generated/slots.ts';
+import { listCertificateRecipes } from '../generated-values/slots.ts';
 
 const MAX_VERSIONS_SEARCHED = 100;
 const FIELD_ID_LENGTH = 12;

@@ -3,10 +3,10 @@ import { getExplicitCollections, requireAllFields } from '@colonnade/estate-stor
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { requirePermission } from '../auth/rights.ts';
 import { buildInventoryEvent } from '../estate/estate-events.ts';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { toServeField } from '../estate/view-fields.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
-import { checkEventTypes, toStoredEventTypes } from '../service-events/own-types.ts';
+import { checkEventTypes, toStoredEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import {
   createUnknownMasterError,
@@ -15,7 +15,7 @@ import {
   type PlannedRecord,
   type PlanningContext,
   toDiffValues,
-} from './planned.ts';
+} from './planned-record.ts';
 
 export async function planCollection(
   { principal, lookup }: PlanningContext,

@@ -25,12 +25,16 @@ import {
   type PathStep,
   valueToOutline,
 } from '@colonnade/value/outline';
-import { createFieldError } from '../estate/refuse.ts';
-import { clearGeneratedValues, describeOutlivedValue, findOutlivedValues } from '../generated/outlived.ts';
+import { createFieldError } from '../estate/field-error.ts';
+import {
+  clearGeneratedValues,
+  describeOutlivedValue,
+  findOutlivedValues,
+} from '../generated-values/outlived-values.ts';
 import { type OutlinePlan, planOutline } from '../secrets/outlines/plan.ts';
 import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
-import type { ImportRecord, PlannedRecord, PlanningContext } from './planned.ts';
+import type { ImportRecord, PlannedRecord, PlanningContext } from './planned-record.ts';
 
 /** The value to store for a pillar record, and the steps needed before it can be stored. */
 export type PlannedPillarValue = { value: Value; isSecret: boolean; details: Partial<PlannedRecord> };

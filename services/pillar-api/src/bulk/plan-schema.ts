@@ -1,7 +1,7 @@
 import { valuesEqual } from '@colonnade/value';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { draftSchema, toSchemaForm } from '../estate/schema-form.ts';
-import type { ImportRecord, PlannedRecord, PlanningContext } from './planned.ts';
+import type { ImportRecord, PlannedRecord, PlanningContext } from './planned-record.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) */
 export async function planSchema(

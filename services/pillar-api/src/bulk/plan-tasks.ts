@@ -1,5 +1,5 @@
 import { checkTaskTransition, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { toIdentityBlockView, toStoredDelivery } from '../tasks/identity-block.ts';
 import {
@@ -8,7 +8,7 @@ import {
   type PlannedRecord,
   type PlanningContext,
   toDiffValues,
-} from './planned.ts';
+} from './planned-record.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema) */
 export async function planTemplate(

@@ -1,13 +1,13 @@
 import { type CallContext, getSealedPart, joinOutline, LIMITS, readOutline } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { getNewValue } from '../effects/mutated.ts';
+import { getNewValue } from '../effects/simulate-mutations.ts';
 import type { Kms } from '../kms/kms.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
 import { toInvalidValueError } from '../secrets/seal.ts';
 import { withLineNumber } from './plan.ts';
-import type { ImportStep, PlannedRecord } from './planned.ts';
+import type { ImportStep, PlannedRecord } from './planned-record.ts';
 
 /** The maximum plaintext per KMS request, in bytes. Encryption adds a third, and each item's context adds more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;

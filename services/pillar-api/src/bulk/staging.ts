@@ -13,8 +13,8 @@ import type {
 } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { createImportEvents } from './import-events.ts';
-import { createProposalCollector } from './offer.ts';
-import { type ImportStep, type PlannedRecord, toRecordChange } from './planned.ts';
+import { type ImportStep, type PlannedRecord, toRecordChange } from './planned-record.ts';
+import { createProposalCollector } from './proposal-collector.ts';
 import { sealPlannedRecords } from './seal-batch.ts';
 
 const MIB = 1024 * 1024;

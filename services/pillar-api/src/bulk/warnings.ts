@@ -17,8 +17,8 @@ import {
 } from '@colonnade/value';
 import { getMarkerTag } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
-import { fetchSecretTypes } from '../secrets/types.ts';
-import type { ImportStep } from './planned.ts';
+import { fetchSecretTypes } from '../secrets/secret-types.ts';
+import type { ImportStep } from './planned-record.ts';
 import type { ReadFindings } from './read-records.ts';
 
 export type ImportWarning = ImportReport['warnings'][number] & { isAboutSecret: boolean };

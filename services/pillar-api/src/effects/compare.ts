@@ -10,10 +10,10 @@ import {
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
-import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './graph.ts';
+import { diffMergedPillar, type PillarDiffRow } from './diff-rows.ts';
 import { createMerger, type LayerConverter, type PillarMerge, type ScopePillars } from './merging.ts';
-import { EVERY_NAME, listAffectedNames } from './mutated.ts';
-import { diffMergedPillar, type PillarDiffRow } from './rows.ts';
+import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './reference-graph.ts';
+import { EVERY_NAME, listAffectedNames } from './simulate-mutations.ts';
 
 // Compares the pillars that minions receive before and after a change, without reading the store.
 

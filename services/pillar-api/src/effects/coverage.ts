@@ -4,9 +4,9 @@ import type { PickReads } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 import { stringifyOrdered } from '@colonnade/value';
 import { formatMinionKey } from '../minions/reach.ts';
-import type { ChangeReach } from './members.ts';
-import type { MinionMemberships } from './mutated.ts';
-import type { EstateDiff } from './read-change.ts';
+import type { ChangeReach } from './affected-minions.ts';
+import type { EstateDiff } from './estate-diff.ts';
+import type { MinionMemberships } from './simulate-mutations.ts';
 import { countOmittedNames } from './tally.ts';
 
 type Row = Effects['changes'][number];

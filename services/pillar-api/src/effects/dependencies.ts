@@ -1,6 +1,6 @@
-import { findReachableNames, type ReferenceGraph } from './graph.ts';
-import type { EstateDiff } from './read-change.ts';
+import type { EstateDiff } from './estate-diff.ts';
 import type { SchemaChange } from './read-schemas.ts';
+import { findReachableNames, type ReferenceGraph } from './reference-graph.ts';
 
 /** The pillar names that decide whether a change breaks a reference or a schema. */
 export type PillarDependencies = {

@@ -31,14 +31,14 @@ import { computePlanDigest } from '../git/report.ts';
 import type { ChangeCheckDeps, CheckSubject } from '../pipeline/checks/check.ts';
 import * as checks from '../pipeline/checks/effects.ts';
 import { compareMinions, type EffectDeps } from '../pipeline/compare.ts';
-import { getVerdicts } from '../pipeline/doors.ts';
+import { getVerdicts } from '../pipeline/entry-points.ts';
 import { compareRecords } from '../pipeline/records.ts';
-import { createSchemaEngine } from '../schemas/schemas.ts';
+import { createSchemaEngine } from '../schemas/schema-engine.ts';
 import { type CoverageLookup, viewOutcome } from './coverage.ts';
+import { diffMergedPillar } from './diff-rows.ts';
 import { findAllSchemaViolations, findBrokenReferences, findEffects } from './effects.ts';
-import { readEstateDiff } from './read-change.ts';
+import { readEstateDiff } from './estate-diff.ts';
 import { createReferenceCache } from './reference-cache.ts';
-import { diffMergedPillar } from './rows.ts';
 
 const EMPTY_QUERY = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
 /** The minions of master `m` and their collections. `web` is a child of `eu`, and `idle` has no members. */

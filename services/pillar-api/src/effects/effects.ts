@@ -14,22 +14,15 @@ import type { ValueObject } from '@colonnade/value';
 import { MAX_NAMED_MINIONS } from '@colonnade/value/changes';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
+import {
+  type ComparedMinion,
+  findReach,
+  streamAffectedMinions,
+  streamNamedMinions,
+} from './affected-minions.ts';
 import { type BeforeAfter, createPillarComparer, mapBeforeAfter, type PillarComparison } from './compare.ts';
 import { type CoverageLookup, createCoverageTracker } from './coverage.ts';
 import { findDependencies, type PillarDependencies } from './dependencies.ts';
-import {
-  addPillarToGraph,
-  createReferenceGraph,
-  findReachableNames,
-  GRAINS_TARGET,
-  type ReferenceGraph,
-} from './graph.ts';
-import { type ComparedMinion, findReach, streamAffectedMinions, streamNamedMinions } from './members.ts';
-import { createMembershipComparer } from './memberships.ts';
-import type { LayerConverter, ScopePillars } from './merging.ts';
-import { createBatchValidator, type SchemaRunner } from './misfits.ts';
-import { listAffectedNames, reachesMinions } from './mutated.ts';
-import { batchKeys } from './pieces.ts';
 import {
   collectSharedScopes,
   createScopeReader,
@@ -38,7 +31,11 @@ import {
   filterSharedScopes,
   readEstateDiff,
   readGrains,
-} from './read-change.ts';
+} from './estate-diff.ts';
+import { batchKeys } from './key-batches.ts';
+import { createMembershipComparer } from './memberships.ts';
+import { createMergeWarningFinder } from './merge-warnings.ts';
+import type { LayerConverter, ScopePillars } from './merging.ts';
 import {
   compareSchemas,
   NO_SCHEMAS,
@@ -47,7 +44,15 @@ import {
   type SchemaChange,
 } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
-import { createMergeWarningFinder } from './surprises.ts';
+import {
+  addPillarToGraph,
+  createReferenceGraph,
+  findReachableNames,
+  GRAINS_TARGET,
+  type ReferenceGraph,
+} from './reference-graph.ts';
+import { createBatchValidator, type SchemaRunner } from './schema-violations.ts';
+import { listAffectedNames, reachesMinions } from './simulate-mutations.ts';
 import { createEffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
 
 type Store = Pick<EstateStore, 'openView'>;

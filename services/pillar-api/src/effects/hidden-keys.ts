@@ -9,9 +9,9 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { resolveMergeStrategy } from '@colonnade/merge';
 import { isMapping, orderedEntries, type Value, type ValueObject } from '@colonnade/value';
 import { describeFieldPath, findField, getMarkerTag, listMarkers } from '@colonnade/value/outline';
+import type { EstateDiff } from './estate-diff.ts';
 import type { ScopePillars } from './merging.ts';
 import { describePillarScope, getPillarContent } from './pillar-content.ts';
-import type { EstateDiff } from './read-change.ts';
 
 /** A written mapping. `before` is undefined unless the same place had a mapping. */
 type WrittenMapping = { before: ValueObject | undefined; hasNewRemoval: boolean };

@@ -2,7 +2,7 @@ import { readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { valueToOutline } from '@colonnade/value/outline';
-import { findReferenceTargets } from './graph.ts';
+import { findReferenceTargets } from './reference-graph.ts';
 
 /** Returns the pillar as an outline, or undefined if it is a whole secret or cannot be read. */
 export function getPillarContent(pillar: PillarRecord): Value | undefined {

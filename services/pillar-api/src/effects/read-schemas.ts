@@ -2,8 +2,8 @@ import { collectionEnv, type FileScope, type SchemaTarget } from '@colonnade/con
 import type { EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import { type BeforeAfter, mapBeforeAfter } from './compare.ts';
-import type { Fleet } from './mutated.ts';
-import type { EstateDiff } from './read-change.ts';
+import type { EstateDiff } from './estate-diff.ts';
+import type { Fleet } from './simulate-mutations.ts';
 
 /** How a set of mutations affects the estate's schemas. */
 export type SchemaChange = {

@@ -2,8 +2,8 @@ import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './graph.ts';
-import { batchKeys } from './pieces.ts';
+import { batchKeys } from './key-batches.ts';
+import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'listOutlines' | 'pickPillars'>;
 type CachedGraph = { clock: Clock; graph: ReferenceGraph };

@@ -7,7 +7,7 @@ import {
   listMarkerReferences,
   listMarkers,
 } from '@colonnade/value/outline';
-import { findReferenceTargets } from './graph.ts';
+import { findReferenceTargets } from './reference-graph.ts';
 
 const OUTLINES_PER_PAGE = 100;
 const MAX_LISTED_REFERENCES = 100;

@@ -12,8 +12,8 @@ import {
   type Operation,
   parseEnv,
 } from '@colonnade/contracts';
+import { getCurrentAnnotation } from './audit-annotations.ts';
 import type { RecordChange } from './pipeline-types.ts';
-import { getCurrentAnnotation } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
 const changeStorage = new AsyncLocalStorage<ChangedObject[]>();

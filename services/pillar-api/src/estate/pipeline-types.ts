@@ -37,7 +37,7 @@ import type {
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
 
-/** The kind of entry point that a change comes through. pipeline/doors.ts says which checks apply to each. */
+/** The kind of entry point that a change comes through. pipeline/entry-points.ts says which checks apply to each. */
 export type EntryPoint =
   | ('pillar' | 'schema' | 'git' | 'import' | 'membership' | 'rule' | 'inventory' | 'minion')
   | ('task' | 'rotation' | 'settings' | 'automatic');

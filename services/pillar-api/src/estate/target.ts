@@ -13,7 +13,7 @@ import {
   zMinionId,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { createFieldError } from './refuse.ts';
+import { createFieldError } from './field-error.ts';
 
 type TargetRequest = Pick<
   PillarCreate,

@@ -11,11 +11,11 @@ import {
 import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
-import { readPastPlacement } from './former-place.ts';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
-import { openPastView } from './past.ts';
-import type { FindPillar, ResolvedPreviewChange } from './supposed-changes.ts';
+import { readPastPlacement } from './past-placement.ts';
+import { openPastView } from './past-view.ts';
+import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];

@@ -10,7 +10,7 @@ import {
 import type { EstateStore } from '@colonnade/estate-store';
 import { mergeValues, resolveMergeStrategy, traceMerge } from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
-import type { ResolvedPreviewChange } from './supposed-changes.ts';
+import type { ResolvedPreviewChange } from './preview-changes.ts';
 
 type Key = ExplainResponse['keys'][number];
 type Store = Pick<EstateStore, 'getPillar' | 'getVersion'>;

@@ -19,7 +19,7 @@ import {
 import { toCanonicalBytes } from '@colonnade/value';
 import { createTargetLookup, describeFields } from './fields.ts';
 import { createVersionFinder } from './layers.ts';
-import type { ResolvedPreviewChange } from './supposed-changes.ts';
+import type { ResolvedPreviewChange } from './preview-changes.ts';
 
 type Key = ExplainResponse['keys'][number];
 type Store = Parameters<typeof createVersionFinder>[0] & Pick<EstateStore, 'getInventory'>;

@@ -1,5 +1,5 @@
 import { createTotalsRoute } from '../estate/totals.ts';
-import { createGenerateRoute } from '../generated/generate-route.ts';
+import { createGenerateRoute } from '../generated-values/generate-route.ts';
 import { createIdempotency } from '../http/idempotency.ts';
 import { listTouchedRoute } from '../minions/list-touched.ts';
 import { registerMinionRoute } from '../minions/register-minion.ts';
@@ -9,7 +9,7 @@ import type { BaseContext } from './base.ts';
 import { addEstateFeature, type EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
 import { addHealthFeature } from './health.ts';
-import { addMaintenanceFeature } from './upkeep.ts';
+import { addMaintenanceFeature } from './maintenance.ts';
 
 export type ApiFeature = ReturnType<typeof addApiFeature>;
 

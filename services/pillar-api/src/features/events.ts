@@ -1,8 +1,8 @@
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { eventJobs } from '../jobs.ts';
-import { createSchemaEngine } from '../schemas/schemas.ts';
+import { createSchemaEngine } from '../schemas/schema-engine.ts';
 import { createEventPacer } from '../service-events/pace.ts';
-import { createStreamCapacity, type StreamCapacity } from '../service-events/room.ts';
+import { createStreamCapacity, type StreamCapacity } from '../service-events/stream-capacity.ts';
 import { createSubscriptions } from '../subscriptions/exchange.ts';
 import type { BaseContext } from './base.ts';
 

@@ -9,10 +9,10 @@ import {
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { sealPlannedRecords } from '../bulk/seal-batch.ts';
 import { createImportStaging, forEachBatch } from '../bulk/staging.ts';
-import { getNewValue, withFinalValue } from '../effects/mutated.ts';
+import { getNewValue, withFinalValue } from '../effects/simulate-mutations.ts';
+import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
 import type { ChangeRequest, FileSecrets } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { annotateAudit, getCurrentReason } from '../estate/reasons.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';
 import { gatherLocalFields } from './assemble.ts';
 import { addSecretsToReason, summarizeSecrets } from './file-secrets.ts';

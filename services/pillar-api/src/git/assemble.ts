@@ -16,17 +16,17 @@ import {
   outlineToValue,
 } from '@colonnade/value/outline';
 import { createReservedNameError } from '../bulk/plan-outline.ts';
-import type { PlannedRecord } from '../bulk/planned.ts';
+import type { PlannedRecord } from '../bulk/planned-record.ts';
 import type { Kms } from '../kms/kms.ts';
-import { isSecretReference, toMarkerKey } from '../pipeline/checks/places.ts';
+import { isSecretReference, toMarkerKey } from '../pipeline/checks/secret-placement.ts';
 import { combineSecretFields } from '../secrets/outlines/move.ts';
 import { planOutline } from '../secrets/outlines/plan.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { getSecretOutline } from '../secrets/sealed-ids.ts';
 import { type ComparisonContext, FieldError, type SecretAssembly, type SecretOrigin } from './comparison.ts';
 import type { ResolvedMoves } from './moves.ts';
-import type { PillarPlanRequest } from './origins.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
+import type { PillarPlanRequest } from './secret-origins.ts';
 
 type Content = {
   value: Value;

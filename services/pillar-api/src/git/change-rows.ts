@@ -7,7 +7,7 @@ import {
 } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import { formatFieldPath, formatReference, isMarker, listMarkers } from '@colonnade/value/outline';
-import { pointerToSteps } from '../effects/rows.ts';
+import { pointerToSteps } from '../effects/diff-rows.ts';
 import { diffValues } from '../history/diff.ts';
 
 // Formats record changes for plans and proposals.

@@ -1,7 +1,7 @@
 import { LIMITS } from '@colonnade/contracts';
 import { type CollectionRecord, type EstateStore, requireAllFields } from '@colonnade/estate-store';
 import { planRecord } from '../bulk/plan.ts';
-import { PLANNED_TICK, toRecordChange } from '../bulk/planned.ts';
+import { PLANNED_TICK, toRecordChange } from '../bulk/planned-record.ts';
 import { iterateRows } from '../estate/estate.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
 import { formatMinionKey } from '../minions/reach.ts';

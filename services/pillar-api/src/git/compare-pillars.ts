@@ -3,7 +3,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { type Value, valuesIdentical } from '@colonnade/value';
 import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
-import { type PlannedRecord, toRecordChange } from '../bulk/planned.ts';
+import { type PlannedRecord, toRecordChange } from '../bulk/planned-record.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { getSecretOutline } from '../secrets/sealed-ids.ts';
@@ -19,11 +19,11 @@ import {
 } from './comparison.ts';
 import { findDrift } from './drift.ts';
 import { type FileRecordByKind, isInList, toImportTarget, toPillarForm } from './file-form.ts';
-import { findSecretOrigins, type PillarPlanRequest } from './origins.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
 import { createOwnershipCheck } from './ownership.ts';
 import type { RecordWithLine } from './read-files.ts';
 import { getFieldAt, matchesStoredMarker } from './secret-markers.ts';
+import { findSecretOrigins, type PillarPlanRequest } from './secret-origins.ts';
 
 type File = FileRecordByKind<'pillar'>;
 

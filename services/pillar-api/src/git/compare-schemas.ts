@@ -2,7 +2,7 @@ import { ColonnadeError, formatSchemaId } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
 import { describeFieldPath, valueToOutline } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
-import { toRecordChange } from '../bulk/planned.ts';
+import { toRecordChange } from '../bulk/planned-record.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import { toSchemaForm } from '../estate/schema-form.ts';
 import type { DesiredCollections } from './compare-collections.ts';

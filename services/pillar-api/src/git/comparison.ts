@@ -15,7 +15,7 @@ import {
   type PathStep,
 } from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
-import type { PlannedRecord, PlanningContext } from '../bulk/planned.ts';
+import type { PlannedRecord, PlanningContext } from '../bulk/planned-record.ts';
 import type { SecretFieldSource } from '../secrets/outlines/move.ts';
 import type { DriftBaseline, DriftSubject } from './drift.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';

@@ -18,7 +18,7 @@ import {
 import { stringifyCanonical, valuesIdentical } from '@colonnade/value';
 import { getVersionVerb } from '@colonnade/value/changes';
 import { describeFieldPath } from '@colonnade/value/outline';
-import { describePillarenv } from '../estate/name-env.ts';
+import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { toSchemaForm } from '../estate/schema-form.ts';
 import { iterateProposals, type Proposal } from '../estate/stored-proposals.ts';

@@ -5,7 +5,7 @@ import { type FoundMarker, formatFieldPath, listMarkers } from '@colonnade/value
 import { toIsoTime } from '../estate/view-fields.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { ComparisonContext } from './comparison.ts';
-import { describeSecretLocation } from './origins.ts';
+import { describeSecretLocation } from './secret-origins.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'wasApplied'>;
 

@@ -10,7 +10,7 @@ import {
 } from '@colonnade/estate-store';
 import { formatFieldPath } from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
-import { computePillarAfter, getExistingPid } from '../effects/mutated.ts';
+import { computePillarAfter, getExistingPid } from '../effects/simulate-mutations.ts';
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { OwnedEstate } from './owned-estate.ts';

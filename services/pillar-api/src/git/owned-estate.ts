@@ -20,7 +20,7 @@ import type {
   PillarRecord,
   SchemaRecord,
 } from '@colonnade/estate-store';
-import { batchKeys } from '../effects/pieces.ts';
+import { batchKeys } from '../effects/key-batches.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { createOwnershipCheck, listOwnedIds, ownsWholeEstate } from './ownership.ts';

@@ -12,7 +12,7 @@ import {
   type ImportStep,
   type PlanningContext,
   toRecordChange,
-} from '../bulk/planned.ts';
+} from '../bulk/planned-record.ts';
 import { viewOutcome } from '../effects/coverage.ts';
 import { describeSchemaViolation } from '../effects/describe.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -37,18 +37,18 @@ import {
   type PlanProblem,
   tryCompareRecord,
 } from './comparison.ts';
+import { checkDeletions, checkSecretLoss, checkUnpulledSecrets } from './data-loss.ts';
 import { findDrift, getDriftBaseline } from './drift.ts';
 import type { FileRecordByKind } from './file-form.ts';
 import { addKeptReplacementNotes } from './kept-replacements.ts';
-import { checkDeletions, checkSecretLoss, checkUnpulledSecrets } from './losses.ts';
 import { describeRename, indexFiles, resolveMoves } from './moves.ts';
-import { findRequiredPermissions, predictApprovals } from './needs.ts';
 import { type AuthorCheck, createOfferedSecretFinder } from './offered-secrets.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
 import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
 import { createPastSecretSearch } from './past-secrets.ts';
 import type { RecordWithLine } from './read-files.ts';
 import { buildPlanReport } from './report.ts';
+import { findRequiredPermissions, predictApprovals } from './required-permissions.ts';
 import { createMoveSuggester } from './suggest-move.ts';
 import { createSupplierSearch } from './suppliers.ts';
 

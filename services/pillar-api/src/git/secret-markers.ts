@@ -15,8 +15,8 @@ import {
   parsePath,
   stripGeneratedState,
 } from '@colonnade/value/outline';
-import { matchOutlines } from '../pipeline/checks/places.ts';
-import { isDifferentCertificate } from '../secrets/outlines/made.ts';
+import { matchOutlines } from '../pipeline/checks/secret-placement.ts';
+import { isDifferentCertificate } from '../secrets/outlines/generated-state.ts';
 import { getSecretOutline } from '../secrets/sealed-ids.ts';
 import { type FileRecordByKind, isInList } from './file-form.ts';
 

@@ -18,11 +18,11 @@ import { coalesceCalls } from '@colonnade/service-kit';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/compare.ts';
 import { describeBrokenReferences } from '../effects/describe.ts';
 import { findBrokenReferences } from '../effects/effects.ts';
-import type { ReferenceGraph } from '../effects/graph.ts';
-import type { Fleet } from '../effects/mutated.ts';
-import { batchKeys } from '../effects/pieces.ts';
-import { collectSharedScopes, readEstateDiff } from '../effects/read-change.ts';
+import { collectSharedScopes, readEstateDiff } from '../effects/estate-diff.ts';
+import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
+import type { ReferenceGraph } from '../effects/reference-graph.ts';
+import type { Fleet } from '../effects/simulate-mutations.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 
 type ReferenceSnapshot = {

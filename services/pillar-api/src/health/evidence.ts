@@ -14,16 +14,16 @@ import {
 } from '@colonnade/contracts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { ValueGenerator } from '../generated/generator.ts';
+import type { ValueGenerator } from '../generated-values/generator.ts';
 import { watchMasterSizes } from '../minions/counts.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
 import { watchSilence } from '../minions/states/silence.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';
-import { classifyReportReception } from './hearing.ts';
 import { fetchHookEvidence } from './hook-problems.ts';
 import { readFleet } from './minion-problems.ts';
 import { expectOptionalServices } from './optional-services.ts';
+import { classifyReportReception } from './report-reception.ts';
 import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-problems.ts';
 
 export type HealthSources = SubscriberCheckDeps & {

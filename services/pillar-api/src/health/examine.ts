@@ -1,7 +1,7 @@
 import { runHealthChecks } from '@colonnade/bus/health-checks';
 import { addUnknownFindings, type CallContext, type HealthFinding } from '@colonnade/contracts';
+import { ALL_CHECKS } from './all-checks.ts';
 import { collectEvidence, type GetOrCreate, type HealthEvidence, type HealthSources } from './evidence.ts';
-import { ALL_CHECKS } from './list.ts';
 
 export type HealthExamination = HealthEvidence & { findings: HealthFinding<string>[] };
 /** Checks every component and updates the metrics. An unreachable component is reported as a finding, not an error. */

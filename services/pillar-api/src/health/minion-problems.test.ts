@@ -8,10 +8,10 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import { watchMasterSizes } from '../minions/counts.ts';
 import type { EvidenceGap } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
+import { ALL_CHECKS } from './all-checks.ts';
 import type { HealthEvidence } from './evidence.ts';
-import { ALL_CHECKS } from './list.ts';
+import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';
 import { readFleet } from './minion-problems.ts';
-import { checkLegacyMergeFailures } from './older-merges.ts';
 
 const HOUR_MS = 3_600_000;
 const FLEET_CHECK_NAMES = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];

@@ -2,9 +2,9 @@ import { listMembers } from '@colonnade/bus/judge-members';
 import { getCheckKind, type HealthReport, LIMITS, listHealthProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
+import { listBridgeKeyUses } from './check-bridge-keys.ts';
+import { listIssuerStates } from './check-issuers.ts';
 import type { HealthExamination } from './examine.ts';
-import { listBridgeKeyUses } from './judge-bridge-keys.ts';
-import { listIssuerStates } from './judge-issuers.ts';
 import { describeParts } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */

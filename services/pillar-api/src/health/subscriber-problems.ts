@@ -17,7 +17,7 @@ import { readProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
 import type { ReaderPosition } from './backlogs.ts';
-import { checkWebhookDelivery } from './judge-webhook.ts';
+import { checkWebhookDelivery } from './check-webhook.ts';
 
 export type SubscriberCheckDeps = {
   store: EstateStore;

@@ -1,7 +1,7 @@
 import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { watchUnplaced } from '../minions/unplaced.ts';
 import type { HealthEvidence } from './evidence.ts';
-import { createStoppedMinionFinder, type StoppedMinion } from './find-stopped.ts';
+import { createStoppedMinionFinder, type StoppedMinion } from './stopped-minions.ts';
 
 /** A stop becomes a problem, under `merges`, only when it has failed a request. */
 export const unplacedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {

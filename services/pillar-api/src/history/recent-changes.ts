@@ -1,7 +1,7 @@
 import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { toDisplayValue } from '../estate/view-fields.ts';
-import { fillPage, slicePage } from '../http/pages.ts';
+import { fillPage, slicePage } from '../http/pagination.ts';
 
 type Store = Pick<EstateStore, 'listNewestChanges' | 'listVersions'>;
 

@@ -9,7 +9,7 @@ import {
 import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { toCanonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
-import { decodeCursor, encodeCursor } from '../http/pages.ts';
+import { decodeCursor, encodeCursor } from '../http/pagination.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 import {
@@ -19,7 +19,7 @@ import {
   parsePartStart,
   planRestorePart,
   resolveRestoreTick,
-} from './scope-part.ts';
+} from './restore-parts.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 
 /** `now` is the latest version, which for a deleted pillar is the deletion. */

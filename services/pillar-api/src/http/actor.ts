@@ -1,7 +1,7 @@
 import { type CallContext, ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { getCurrentReason } from '../estate/reasons.ts';
 
 /**
  * Describes the caller as the author of the request's changes.

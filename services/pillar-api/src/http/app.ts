@@ -26,9 +26,9 @@ import {
 } from '../auth/authenticate.ts';
 import { readConsoleCookie } from '../auth/console-cookie.ts';
 import { createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
+import { collectAnnotations } from '../estate/audit-annotations.ts';
 import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
-import { collectAnnotations } from '../estate/reasons.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { initAuditNotes } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
@@ -39,13 +39,13 @@ import {
   rejectMalformedRequest,
   requireHost,
 } from './connection.ts';
+import { withParser } from './custom-parser.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
-import { getHostRateKey } from './key-rates.ts';
+import { getHostRateKey } from './host-rate-keys.ts';
 import { noRouteError, rejectIfEmptyId, wrongRoleError } from './no-route.ts';
 import { addOutcome } from './outcome.ts';
-import { withParser } from './own-parser.ts';
 import { fromHttpError, HTTP_PROBLEMS, writeProblem } from './problem.ts';
-import { enforceRateLimit } from './rates.ts';
+import { enforceRateLimit } from './rate-limit.ts';
 import { type OnRefused, runRefusalHandler } from './refusal.ts';
 import { type OpenRoute, type Route, writeResponse } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';

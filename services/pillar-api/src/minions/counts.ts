@@ -12,7 +12,7 @@ import { isMapping, orderedEntries, toOrderedObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import type { RowPage } from '../http/pages.ts';
+import type { RowPage } from '../http/pagination.ts';
 import { createReachReader } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;

@@ -21,7 +21,7 @@ import { createNamedActor } from '../estate/pipeline-types.ts';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { MinionLifecycle } from './lifecycle.ts';
-import { findRuleMemberships } from './membership/settle.ts';
+import { findRuleMemberships } from './membership/reconcile.ts';
 
 /** The author recorded for registrations that a merger requests. */
 export const REGISTRAR = 'pillar-merger';

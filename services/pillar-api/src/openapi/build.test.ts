@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS, schemaRef } from '@colonnade/contracts';
 import { createSchemaChecker } from '../../../../test/support/api-documents.ts';
 import { buildOpenApi } from './build.ts';
-import { type ApiDocument, findSchema } from './places.ts';
+import { type ApiDocument, findSchema } from './find-schema.ts';
 
 const document = buildOpenApi() as ApiDocument;
 const namedSchemas = new Map(Object.entries(document.components.schemas));

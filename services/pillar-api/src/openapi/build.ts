@@ -16,7 +16,7 @@ import { buildEventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './e
 import { buildLinks, toOperationId } from './links.ts';
 import { SCHEMA_NAMES } from './names.ts';
 import { BINARY_SCHEMA, toQuerySchema, toResponseSchema } from './schemas.ts';
-import { shareSchemas } from './share.ts';
+import { shareSchemas } from './share-schemas.ts';
 
 type Json = Record<string, unknown>;
 

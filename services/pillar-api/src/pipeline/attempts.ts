@@ -3,11 +3,11 @@
 import { ColonnadeError, getErrorDetails } from '@colonnade/contracts';
 import type { CommittedWrite, Estate } from '../estate/estate.ts';
 import { type ChangeOutcome, type ChangeRequest, NoEmergency } from '../estate/pipeline-types.ts';
-import { buildMembershipWrite, isOutdatedError } from '../minions/membership/settle.ts';
+import { buildMembershipWrite, isOutdatedError } from '../minions/membership/reconcile.ts';
 import type { ClockCache } from './clock.ts';
-import { getEntryPointRules } from './doors.ts';
+import { getEntryPointRules } from './entry-points.ts';
+import type { RetryLocks } from './retry-locks.ts';
 import { deletesCollection } from './stage.ts';
-import type { RetryLocks } from './turns.ts';
 
 type Deps = { clock: ClockCache; retryLocks: RetryLocks; maxMutations: number };
 

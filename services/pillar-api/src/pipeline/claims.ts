@@ -3,10 +3,10 @@
 import { minionEnv } from '@colonnade/contracts';
 import { CLAIM_ALL, type Clock, LINK_CLAIM_PREFIX, type WriteBasis } from '@colonnade/estate-store';
 import type { PillarDependencies } from '../effects/dependencies.ts';
-import { findReferenceTargets, GRAINS_TARGET } from '../effects/graph.ts';
-import { EVERY_NAME, listAffectedNames } from '../effects/mutated.ts';
+import { findReferenceTargets, GRAINS_TARGET } from '../effects/reference-graph.ts';
+import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
 import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
-import type { CheckVerdicts } from './doors.ts';
+import type { CheckVerdicts } from './entry-points.ts';
 import { listMinionFacingPillars } from './records.ts';
 
 type CheckedChange = {

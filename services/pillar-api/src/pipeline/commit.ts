@@ -7,6 +7,7 @@ import {
   type WriteBatch,
 } from '@colonnade/estate-store';
 import { withSpan } from '@colonnade/service-kit/spans';
+import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { CommittedWrite } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import {
@@ -15,8 +16,7 @@ import {
   type EstateWrite,
   GENERATOR_AUTHOR,
 } from '../estate/pipeline-types.ts';
-import { getCurrentReason } from '../estate/reasons.ts';
-import { ENTRY_POINTS } from './doors.ts';
+import { ENTRY_POINTS } from './entry-points.ts';
 import { withMembershipEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 

@@ -3,19 +3,19 @@ import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CoverageLookup } from '../effects/coverage.ts';
 import type { PillarDependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
+import { batchKeys } from '../effects/key-batches.ts';
+import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import {
   createReferenceGraph,
   findReachableNames,
   findReferenceTargets,
   type ReferenceGraph,
-} from '../effects/graph.ts';
-import type { SchemaRunner } from '../effects/misfits.ts';
-import { EVERY_NAME, listAffectedNames } from '../effects/mutated.ts';
-import { batchKeys } from '../effects/pieces.ts';
-import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
+} from '../effects/reference-graph.ts';
+import type { SchemaRunner } from '../effects/schema-violations.ts';
+import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
 import { type ChangeOutcome, filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { ClockCache } from './clock.ts';
-import type { CheckVerdicts } from './doors.ts';
+import type { CheckVerdicts } from './entry-points.ts';
 import { listMinionFacingPillars } from './records.ts';
 
 type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;

@@ -11,11 +11,11 @@ import {
   type PillarChange,
 } from '../estate/pipeline-types.ts';
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
-import { canBreakMerges, toForceDenial } from './checks/rights.ts';
+import { canBreakMerges, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
 import { computeBasis, joinBases } from './claims.ts';
 import { compareMinions, type EffectDeps } from './compare.ts';
-import { getEntryPointRules, getVerdicts, isCheckEnforced } from './doors.ts';
+import { getEntryPointRules, getVerdicts, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
 import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';

@@ -12,7 +12,7 @@ import {
   type MinionChange,
   type PillarChange,
 } from '../estate/pipeline-types.ts';
-import { getEntryPointRules } from './doors.ts';
+import { getEntryPointRules } from './entry-points.ts';
 
 /**
  * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after

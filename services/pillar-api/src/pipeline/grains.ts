@@ -9,9 +9,9 @@ import {
   resolveScopes,
 } from '@colonnade/merge';
 import { valuesEqual } from '@colonnade/value';
-import { GRAINS_TARGET } from '../effects/graph.ts';
-import { batchKeys } from '../effects/pieces.ts';
+import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
+import { GRAINS_TARGET } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
 import type { ChangeOutcome } from '../estate/pipeline-types.ts';

@@ -5,9 +5,13 @@ import {
   type MinionRecord,
   type Mutation,
 } from '@colonnade/estate-store';
-import { computeCollectionChanges, computeMinionChanges, getMutatedMinionKey } from '../effects/mutated.ts';
-import { batchKeys } from '../effects/pieces.ts';
-import { readMinions } from '../effects/read-change.ts';
+import { readMinions } from '../effects/estate-diff.ts';
+import { batchKeys } from '../effects/key-batches.ts';
+import {
+  computeCollectionChanges,
+  computeMinionChanges,
+  getMutatedMinionKey,
+} from '../effects/simulate-mutations.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeOutcome, ChangeRequest, MinionChange } from '../estate/pipeline-types.ts';
@@ -17,8 +21,8 @@ import {
   readAffectedMinions,
   toSortedCollections,
 } from '../minions/membership/candidates.ts';
-import { getRuleSet } from '../minions/membership/ruling.ts';
-import { buildMembershipWrite, changesMemberships, matchRules } from '../minions/membership/settle.ts';
+import { buildMembershipWrite, changesMemberships, matchRules } from '../minions/membership/reconcile.ts';
+import { getRuleSet } from '../minions/membership/rule-set.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 

@@ -1,8 +1,8 @@
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import { getExistingPid } from '../effects/mutated.ts';
+import { getExistingPid } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readOwnPillars } from '../generated/find.ts';
-import { isGenerated } from '../generated/slots.ts';
+import { readOwnPillars } from '../generated-values/find-slots.ts';
+import { isGenerated } from '../generated-values/slots.ts';
 
 type Store = Estate['store'];
 

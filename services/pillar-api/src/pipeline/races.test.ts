@@ -20,7 +20,7 @@ import {
 } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { draftSchema } from '../estate/schema-form.ts';
-import { createSchemaEngine } from '../schemas/schemas.ts';
+import { createSchemaEngine } from '../schemas/schema-engine.ts';
 import { createEstate } from './submit.ts';
 
 const schemas = createSchemaEngine({ timeLimitMs: 60_000, waitLimitMs: 60_000 });

@@ -8,15 +8,15 @@ import {
   type PillarRecord,
   type TaskRecord,
 } from '@colonnade/estate-store';
+import { readMinions, readStoredPillars } from '../effects/estate-diff.ts';
+import { batchKeys } from '../effects/key-batches.ts';
 import {
   computeCollectionAfter,
   computeMinionAfter,
   computePillarAfter,
   getWrittenPid,
   reachesMinions,
-} from '../effects/mutated.ts';
-import { batchKeys } from '../effects/pieces.ts';
-import { readMinions, readStoredPillars } from '../effects/read-change.ts';
+} from '../effects/simulate-mutations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import type {
   ChangeRequest,

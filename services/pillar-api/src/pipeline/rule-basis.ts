@@ -7,7 +7,7 @@ import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { computeInventoryBasis, computeRuleBasis } from './claims.ts';
 import type { ClockCache } from './clock.ts';
-import { ENTRY_POINTS } from './doors.ts';
+import { ENTRY_POINTS } from './entry-points.ts';
 
 /** Call this before reading the rules and inventories. A proposal needs the result only if it does change a rule. */
 export async function readRuleBasis(

@@ -2,16 +2,16 @@
 import type { WriteOutcome } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
 import type { ApprovalGate, ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
-import { type AfterCommitDeps, runAfterCommit } from './announce.ts';
+import { type AfterCommitDeps, runAfterCommit } from './after-commit.ts';
 import { startAttempts } from './attempts.ts';
 import { assertChecksPassed } from './checks/run.ts';
 import { createClockCache } from './clock.ts';
 import { writeBatch } from './commit.ts';
 import { checkMinions, checkRecord, checkRecords, evaluateChange, withRuleMemberships } from './evaluate.ts';
-import { predictHolds } from './foresee.ts';
-import { createGatedCommit, type GatedCommitDeps, runTrialCommit } from './pass.ts';
+import { createGatedCommit, type GatedCommitDeps, runTrialCommit } from './gated-commit.ts';
+import { predictHolds } from './predict-holds.ts';
+import { createRetryLocks } from './retry-locks.ts';
 import { openStage } from './stage.ts';
-import { createRetryLocks } from './turns.ts';
 
 type Deps = Omit<GatedCommitDeps & AfterCommitDeps, 'clock'> & {
   createGate(estate: Pick<Estate, 'store' | 'write'>): ApprovalGate;
@@ -32,7 +32,7 @@ export function createEstate(baseDeps: Deps): Estate {
     for (;;) {
       const { change, isRepeat } = await attempts.next();
 
-      // Complete the change, compare its records and the minions, and run the checks in checks/list.ts.
+      // Complete the change, compare its records and the minions, and run the checks in checks/all-checks.ts.
       const outcome = await evaluateChange(deps, change, isRepeat);
       assertChecksPassed(outcome);
       if (change.actor.onOutcome && !isRepeat) writeOutcome = await deps.describeWrite(change, outcome);

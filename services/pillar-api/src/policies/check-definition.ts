@@ -2,8 +2,8 @@ import { rootTarget } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { getDefinitionKind, parsePolicyDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
-import { createFieldError } from '../estate/refuse.ts';
-import type { SchemaEngine } from '../schemas/schemas.ts';
+import { createFieldError } from '../estate/field-error.ts';
+import type { SchemaEngine } from '../schemas/schema-engine.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'findPillar'>;

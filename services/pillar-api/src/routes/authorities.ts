@@ -1,9 +1,13 @@
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { findScopesOfAuthority, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import {
+  findScopesOfAuthority,
+  requireRotatable,
+  rotateAuthority,
+} from '../generated-values/rotate-authority.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** Routes for the certificate authorities in crypto-kms. Their keys never reach pillar-api. */
 export function authorityRoutes(deps: RouteDeps): readonly Route[] {

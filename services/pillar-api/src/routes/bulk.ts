@@ -4,10 +4,10 @@ import { BULK_MEDIA_TYPES, ColonnadeError } from '@colonnade/contracts';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
-import { recordAuditSummary } from '../estate/reasons.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { buildBulkDeps, type RouteDeps } from './parts.ts';
+import { buildBulkDeps, type RouteDeps } from './deps.ts';
 
 /**
  * The limit on concurrent imports per process. Each keeps its record names in memory and commits in one transaction.

@@ -14,12 +14,12 @@ import { createPermissionFilter, requirePermission, requirePermissionOn } from '
 import type { Estate } from '../estate/estate.ts';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
-import { slicePage } from '../http/pages.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { slicePage } from '../http/pagination.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toCollectionView } from './views.ts';
 
 /** Routes for collections. Each tree has one owner, whose `sub` is part of the environments of its pillars. */

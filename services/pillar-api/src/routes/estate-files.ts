@@ -8,21 +8,21 @@ import {
   ColonnadeError,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
-import { canAuthorStillWrite } from '../approvals/standing.ts';
-import { closeReplacedProposals } from '../approvals/upkeep.ts';
+import { closeReplacedProposals } from '../approvals/cleanup.ts';
+import { canAuthorStillWrite } from '../approvals/current-rights.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
-import { addExistingViolations } from '../git/existing-misfits.ts';
+import { addExistingViolations } from '../git/existing-violations.ts';
 import { type FilesPlanDeps, planFiles } from '../git/plan.ts';
 import { pullFiles } from '../git/pull.ts';
 import { openUploadedFiles } from '../git/read-files.ts';
+import { createRequestQueue } from '../git/request-queue.ts';
 import { authorizeApplier, authorizePlanner, requireRepositoryRead } from '../git/rights.ts';
-import { createRequestQueue } from '../git/turns.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { buildBulkDeps, type RouteDeps } from './parts.ts';
+import { buildBulkDeps, type RouteDeps } from './deps.ts';
 
 type Body = { stream: Readable; disconnectSignal: AbortSignal } | undefined;
 

@@ -11,13 +11,13 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { createDisconnectSignal } from '../http/hang-up.ts';
+import { createDisconnectSignal } from '../http/client-disconnect.ts';
 import { implement, type Route } from '../http/route.ts';
 import { identifySender } from '../service-events/accept.ts';
 import { createPublishRoute, type PublishRouteDeps } from '../service-events/over-http.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
 import { tracePolledEvents } from '../subscriptions/trace.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
 type PullDeps = Pick<PublishRouteDeps, 'estate'> & Pick<RouteDeps, 'subscriptions'>;

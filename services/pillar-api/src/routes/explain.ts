@@ -5,9 +5,9 @@ import {
   type PastMemberships,
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { previewWarnings } from '../estate/foretell.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import type { EntryPoint } from '../estate/pipeline-types.ts';
-import { createFieldError } from '../estate/refuse.ts';
+import { previewWarnings } from '../estate/preview-warnings.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
 import {
@@ -15,13 +15,13 @@ import {
   type ResolvedPreviewChange,
   requireCollections,
   resolvePreviewChanges,
-} from '../explain/supposed-changes.ts';
-import { buildMoveMutations, computePlacementAfterMove } from '../explain/supposed-move.ts';
+} from '../explain/preview-changes.ts';
+import { buildMoveMutations, computePlacementAfterMove } from '../explain/preview-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** An empty `former` value, which lets a merger explain a minion that is not registered. */
 const EMPTY_PLACEMENT: PastMemberships = { collections: [], tree: [] };

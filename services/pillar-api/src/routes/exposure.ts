@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { findMinionExposure } from '../exposure/of-minion.ts';
-import { findUserExposure } from '../exposure/of-user.ts';
+import { findMinionExposure } from '../exposure/minion-exposure.ts';
 import { type ExposureResults, viewFindings } from '../exposure/secrets.ts';
-import { decodeCursor, encodeCursor } from '../http/pages.ts';
+import { findUserExposure } from '../exposure/user-exposure.ts';
+import { decodeCursor, encodeCursor } from '../http/pagination.ts';
 import { implement, type OperationInput, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 const INDIRECT_ACCESS_NOTE = 'An editor may also have read other secrets through a minion.';
 const DELETE_FIRST_NOTE = 'Delete a compromised minion and its Salt key before you rotate.';

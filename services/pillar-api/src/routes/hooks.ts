@@ -11,9 +11,9 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** Routes that list hooks and generations, show their results, and run them manually. hook-runner does the work. */
 export function hookRoutes({ bus }: RouteDeps): readonly Route[] {

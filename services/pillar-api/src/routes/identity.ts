@@ -9,17 +9,17 @@ import {
 } from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { recordAuditSummary } from '../estate/reasons.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { recordAcceptedKey } from '../http/key-rates.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { recordAcceptedKey } from '../http/host-rate-keys.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredential } from '../identity/credentials.ts';
-import { readWorkloadPillars } from '../identity/own-pillars.ts';
+import { readWorkloadPillars } from '../identity/workload-pillars.ts';
 import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { toIdentityTokenView } from '../tasks/task-identities.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** Routes that workloads call with their own identity. */
 export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): readonly Route[] {

@@ -1,6 +1,6 @@
 // Written by `npm run generate`.
 import type { OpenRoute, Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';

@@ -14,17 +14,17 @@ import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
 import { requireInventorySender } from '../auth/rights.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildEstateEvent, buildInventoryEvent, getMinionPath } from '../estate/estate-events.ts';
-import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { buildEtag } from '../http/etag.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
 import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
 import { recordRefusedInventory } from '../minions/states/record.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /**
  * Routes for inventories, which are the facts that minions report. A minion that has an inventory but is not registered

@@ -1,11 +1,11 @@
 import { ColonnadeError, formatQuantity, kmsSetMinVersion } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import { setMinKeyVersion } from '../secrets/rewrap/close-in-step.ts';
+import { setMinKeyVersion } from '../secrets/rewrap/min-key-version.ts';
 import { findKey, findPendingVersion, isEncryptionKey, type KmsKey } from '../secrets/rewrap/plan.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toKeyVersionView, toRewrapView } from './views.ts';
 
 /** Routes that manage key versions in crypto-kms. The keys themselves never reach pillar-api. */

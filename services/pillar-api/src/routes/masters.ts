@@ -13,8 +13,8 @@ import type { Estate } from '../estate/estate.ts';
 import { buildMasterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 import { toIsoTime, toOptionalIsoTime, toServeField } from '../estate/view-fields.ts';
-import { slicePage } from '../http/pages.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { slicePage } from '../http/pagination.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
   type Credential,
@@ -25,7 +25,7 @@ import {
 import { issueMasterToken, revokeIfWriteFails, toPartialDeleteError } from '../identity/master-tokens.ts';
 import { createRedisUser } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toMasterView } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */

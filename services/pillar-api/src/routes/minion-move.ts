@@ -11,16 +11,16 @@ import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
-import { findOrphanedValues, readOwnPillars } from '../generated/find.ts';
-import { isGenerated, wouldChangeCertificateNames } from '../generated/slots.ts';
+import { findOrphanedValues, readOwnPillars } from '../generated-values/find-slots.ts';
+import { isGenerated, wouldChangeCertificateNames } from '../generated-values/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { toPillarDeletion } from '../pipeline/pillars.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import { resealAll } from '../secrets/seal.ts';
+import type { RouteDeps } from './deps.ts';
 import { createMinionHandlers, readMinionView } from './minions.ts';
-import type { RouteDeps } from './parts.ts';
 
 /**
  * Moves a minion to another master or ID, along with its collections and pillars, in one transaction. The master and ID

@@ -8,13 +8,13 @@ import {
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermissionOn } from '../auth/rights.ts';
+import { recordAuditSummary, withReasons } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
-import { recordAuditSummary, withReasons } from '../estate/reasons.ts';
 import { toMembershipHistory } from '../history/memberships.ts';
 import { checkPutPreconditions } from '../http/etag.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { REGISTRAR } from '../minions/register-minion.ts';
 import {
@@ -24,8 +24,8 @@ import {
   type StatusQuery,
 } from '../minions/states/view.ts';
 import { warnIfUnplaced } from '../minions/unplaced.ts';
+import type { RouteDeps } from './deps.ts';
 import { requireMaster } from './masters.ts';
-import type { RouteDeps } from './parts.ts';
 import { toMinionView } from './views.ts';
 
 /**

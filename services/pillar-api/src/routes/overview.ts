@@ -5,10 +5,10 @@ import { explainNow } from '../explain/explain.ts';
 import { forgetService } from '../health/optional-services.ts';
 import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
-import { encodeCursor, parsePageOptions } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measurePillarImpact } from '../minions/counts.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 import { toVersionView } from './versions.ts';
 

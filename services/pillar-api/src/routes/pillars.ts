@@ -16,22 +16,22 @@ import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
 import { requireNamePermission, requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { requireListedEnv, resolveTarget } from '../estate/target.ts';
 import { toDisplayContent } from '../estate/view-fields.ts';
-import { findOrphanedValues } from '../generated/find.ts';
+import { findOrphanedValues } from '../generated-values/find-slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
-import { type ChangeDraft, createRecordHandlers } from '../http/records.ts';
+import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
-import { fetchSecretTypes } from '../secrets/types.ts';
+import { fetchSecretTypes } from '../secrets/secret-types.ts';
 import { unsealValue } from '../secrets/unseal.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toPillarView } from './views.ts';
 
 /** Routes to create, read, update and delete a pillar, compatible with Salt.Box. */

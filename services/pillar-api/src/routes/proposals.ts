@@ -8,6 +8,7 @@ import {
   type ProposalView,
 } from '@colonnade/contracts';
 import { hasEnoughApprovals, type ProposalTransition, prepareApply } from '../approvals/apply.ts';
+import { findApplierRefusal, planWithCurrentRights } from '../approvals/current-rights.ts';
 import { canRunDeferredSteps } from '../approvals/deferred.ts';
 import { describeChanges } from '../approvals/describe.ts';
 import { createEmergencyReader, toReviewedProtection } from '../approvals/emergencies.ts';
@@ -34,20 +35,19 @@ import {
   isAuthor,
   type Reviewer,
 } from '../approvals/rights.ts';
-import { findApplierRefusal, planWithCurrentRights } from '../approvals/standing.ts';
-import { readWrittenChanges } from '../approvals/written.ts';
+import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { resolvePerson } from '../auth/person.ts';
 import { viewOutcome } from '../effects/coverage.ts';
+import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
 import { createNamedActor } from '../estate/pipeline-types.ts';
-import { annotateAudit, getCurrentReason } from '../estate/reasons.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
-import { findDriftWarnings } from '../git/owners.ts';
-import { createRequestQueue } from '../git/turns.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
+import { findDriftWarnings } from '../git/drift-warnings.ts';
+import { createRequestQueue } from '../git/request-queue.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
 import { implement, type OperationInput, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
 

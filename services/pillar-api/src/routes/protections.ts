@@ -5,10 +5,10 @@ import { buildProtectionNotes } from '../approvals/notes.ts';
 import { isTokenLive } from '../auth/api-token.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
-import { slicePage } from '../http/pages.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { slicePage } from '../http/pagination.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** Routes for protections, which require approval for any change that affects certain minions. */
 export function protectionRoutes(deps: RouteDeps): readonly Route[] {

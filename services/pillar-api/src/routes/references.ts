@@ -1,8 +1,8 @@
 import { createPermissionFilter } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
-import { encodeCursor, parsePageOptions } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 export function referenceRoutes({ estate }: RouteDeps): readonly Route[] {
   return [

@@ -1,14 +1,14 @@
 import type { PillarView } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { requirePermissionOn } from '../auth/rights.ts';
+import { annotateAudit } from '../estate/audit-annotations.ts';
 import { buildMoveAnnotations } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import { annotateAudit } from '../estate/reasons.ts';
 import { requireListedEnv, resolveTarget } from '../estate/target.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { assertNameNotReserved, createPillarHandlers, withExistingPillarPath } from './pillars.ts';
 import { toPillarView } from './views.ts';
 

@@ -1,15 +1,15 @@
 import { ColonnadeError, missingRecordOptions, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { recordAuditSummary } from '../estate/reasons.ts';
-import { requireUpgraded } from '../estate/upgraded.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
+import { requireUpgraded } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
 import { requireRepositoryRead } from '../git/rights.ts';
 import { buildEtag } from '../http/etag.ts';
-import { slicePage } from '../http/pages.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { slicePage } from '../http/pagination.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
 export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): readonly Route[] {

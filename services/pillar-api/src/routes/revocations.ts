@@ -7,10 +7,10 @@ import { findPersonCredentials, type PersonCredentials } from '../auth/person.ts
 import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toRevocationView, toTokenView } from './views.ts';
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */

@@ -2,21 +2,21 @@ import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonna
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { describeFieldPath, findField, getGeneratedPillarName, mapMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
-import { createFieldError } from '../estate/refuse.ts';
-import { findMinionSlots } from '../generated/find.ts';
-import { draftGeneratedValue } from '../generated/make.ts';
+import { findMinionSlots } from '../generated-values/find-slots.ts';
+import { draftGeneratedValue } from '../generated-values/generate-values.ts';
 import {
   buildSharedSlot,
   type GeneratedSlot,
   getMarkerTimeMs,
   listRecipeSources,
   type RecipeSource,
-} from '../generated/slots.ts';
+} from '../generated-values/slots.ts';
 import { implement, type OperationInput, type Route } from '../http/route.ts';
-import { updateMarkerState } from '../secrets/outlines/made.ts';
+import { updateMarkerState } from '../secrets/outlines/generated-state.ts';
 import { parseFieldPath } from '../secrets/outlines/reveal.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 
 type Input = OperationInput<'POST /pillars/:pid/rotate'>;

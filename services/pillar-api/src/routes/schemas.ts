@@ -3,9 +3,9 @@ import type { SchemaRecord } from '@colonnade/estate-store';
 import { draftSchema, toSchemaRequirements } from '../estate/schema-form.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { buildEtag, checkPutPreconditions, toCreatePreconditionError } from '../http/etag.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /**
  * Routes for the schemas that merged pillars must match. Changing one needs the permission for the whole estate,

@@ -9,11 +9,15 @@ import {
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { getExistingPid } from '../effects/mutated.ts';
+import { getExistingPid } from '../effects/simulate-mutations.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor, ChangeRequest } from '../estate/pipeline-types.ts';
-import { recordAuditSummary } from '../estate/reasons.ts';
-import { describeOutlivedValue, findOutlivedValues, planRenewal } from '../generated/outlived.ts';
+import {
+  describeOutlivedValue,
+  findOutlivedValues,
+  planRenewal,
+} from '../generated-values/outlived-values.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
   assertNoConflicts,
@@ -26,7 +30,7 @@ import {
 import { buildEtag, checkIfMatch, type Preconditions, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import { assertChecksPassed } from '../pipeline/checks/run.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 type RestoreRequest = z.output<typeof zScopeRestore>;
 type Deps = { store: Estate['store']; kms: RouteDeps['kms']; call: CallContext };

@@ -9,10 +9,10 @@ import {
 import type { PillarFilter, PillarSearch } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { completeScope } from '../history/find-scope.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
 import { createReachReader, formatMinionKey } from '../minions/reach.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 
 /** Routes that list and search pillars, with secrets masked, and list the minions that a pillar reaches. */

@@ -2,7 +2,7 @@ import { HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
 import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
 import { type Decoded, getOperation, implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 
 /** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
 const HEALTH_LIMITS = {

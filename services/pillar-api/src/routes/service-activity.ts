@@ -2,9 +2,9 @@ import { implement, type Route } from '../http/route.ts';
 import { readCredentials } from '../identity/credentials.ts';
 import { findNewestEvents } from '../service-events/newest.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
-import { listRefusedEvents } from '../service-events/refusals.ts';
+import { listRefusedEvents } from '../service-events/refused-events.ts';
+import type { RouteDeps } from './deps.ts';
 import { toCredentialView } from './masters.ts';
-import type { RouteDeps } from './parts.ts';
 import { createServiceHandlers } from './services.ts';
 
 /** Routes that show what a service has been doing. */

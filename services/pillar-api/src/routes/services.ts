@@ -12,15 +12,15 @@ import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createNamedActor } from '../estate/pipeline-types.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredential, revokeExpiredCredentials } from '../identity/credentials.ts';
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
-import { checkEventTypes, toStoredEventTypes } from '../service-events/own-types.ts';
+import { checkEventTypes, toStoredEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
+import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
-import type { RouteDeps } from './parts.ts';
 import { toServiceView } from './views.ts';
 
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */

@@ -10,8 +10,8 @@ import {
   readPiece,
   type TransferContext,
 } from '../shared-files/transfer.ts';
+import type { RouteDeps } from './deps.ts';
 import { findOwnMinion, requireIdentity } from './identity.ts';
-import type { RouteDeps } from './parts.ts';
 
 /** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
 export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Route[] {

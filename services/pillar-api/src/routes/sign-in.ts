@@ -3,7 +3,7 @@ import { createNotConfiguredError, type LoggedClaims } from '@colonnade/identity
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toTokenView } from './views.ts';
 
 /** The polling interval to use if the issuer does not specify one (RFC 8628). */

@@ -7,7 +7,7 @@ import { type Subscriber, toSubscriber } from '../subscriptions/subscriber.ts';
 import { buildSubscriptionView } from '../subscriptions/view.ts';
 import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
 import { resumeWebhook } from '../subscriptions/webhook-state.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { createServiceHandlers } from './services.ts';
 
 /** @throws ColonnadeError `not_found` if the service has no subscription */

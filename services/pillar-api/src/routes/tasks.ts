@@ -4,13 +4,13 @@ import { fromPlain, toPlain } from '@colonnade/value';
 import { createPermissionFilter, requireNamePermission, requirePermissionOn } from '../auth/rights.ts';
 import { buildTaskEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { draftTask } from '../tasks/create-task.ts';
 import { draftTaskDeletion, readTaskPillars } from '../tasks/delete-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
 import { toDefaultsConflictError } from '../tasks/template-defaults.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toTaskView } from './views.ts';
 
 type NamedPillar = { pid: string; name: string; is_secret: boolean };

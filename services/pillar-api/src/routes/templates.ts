@@ -6,11 +6,11 @@ import { createPermissionFilter, requireNamePermission, requirePermissionOn } fr
 import { iterateRows } from '../estate/estate.ts';
 import { buildTemplateEvent } from '../estate/estate-events.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
-import { createRecordHandlers } from '../http/records.ts';
+import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { parseIdentityBlock } from '../tasks/identity-block.ts';
 import { draftDefaults, readDefaults, toDefaultsConflictError } from '../tasks/template-defaults.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toPillarView, toTemplateView } from './views.ts';
 
 /**

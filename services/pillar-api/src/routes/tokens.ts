@@ -15,13 +15,13 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
-import { recordAuditSummary } from '../estate/reasons.ts';
-import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetiredToken } from '../identity/retired-token.ts';
 import { forgetSignIns } from '../identity/sign-ins.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { toTokenView } from './views.ts';
 
 /**

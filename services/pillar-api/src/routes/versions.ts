@@ -6,13 +6,13 @@ import { isMarker, valueToOutline } from '@colonnade/value/outline';
 import { createEmergencyReader, readEmergencyIds, requireAcknowledged } from '../approvals/emergencies.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
-import { withReasons } from '../estate/reasons.ts';
+import { withReasons } from '../estate/audit-annotations.ts';
 import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { RouteDeps } from './parts.ts';
+import type { RouteDeps } from './deps.ts';
 import { requireDeletable } from './pillars.ts';
 
 /** The part of a request's time budget that is reserved for sending the response. */

@@ -39,7 +39,7 @@ import {
 } from '../estate/view-fields.ts';
 import { buildEtag } from '../http/etag.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
-import { getEventTypes } from '../service-events/own-types.ts';
+import { getEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import { toIdentityBlockView } from '../tasks/identity-block.ts';
 

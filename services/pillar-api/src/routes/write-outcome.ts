@@ -9,8 +9,8 @@ import type { CoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { ChangeOutcome, ChangeRequest, PillarChange } from '../estate/pipeline-types.ts';
-import { isGenerated } from '../generated/slots.ts';
-import { findDriftedRepository } from '../git/owners.ts';
+import { isGenerated } from '../generated-values/slots.ts';
+import { findDriftedRepository } from '../git/drift-warnings.ts';
 import { includeDescendants } from '../minions/reach.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };

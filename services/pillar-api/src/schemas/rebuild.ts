@@ -5,7 +5,7 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 import { isObject, iterateSubschemas, joinPointer, toUriFragment } from './keywords.ts';
-import type { SchemaAdditions, SchemaEdits } from './placing.ts';
+import type { SchemaAdditions, SchemaEdits } from './place-defaults.ts';
 import type { SchemaIndex } from './schema-index.ts';
 
 /** The keywords that stay at the top level when a referenced root schema is wrapped in a new one. */

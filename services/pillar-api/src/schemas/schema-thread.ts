@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
-import type { ValidationCases } from './new-faults.ts';
+import type { ValidationCases } from './new-violations.ts';
 import { createPatternBuffer, type PatternBuffer, readRunningPattern } from './pattern-watch.ts';
 import type { SchemaViolation } from './validator.ts';
 import type { SkippedDefault } from './with-defaults.ts';

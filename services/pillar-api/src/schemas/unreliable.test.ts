@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseValue } from '@colonnade/value';
-import { createSchemaEngine } from './schemas.ts';
+import { createSchemaEngine } from './schema-engine.ts';
 
 test('rejects saving a schema that the validator gets wrong, but still runs one that is already stored', async () => {
   await using schemas = createSchemaEngine({ timeLimitMs: 60_000 });

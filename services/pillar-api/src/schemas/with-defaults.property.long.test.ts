@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { fc } from '../../../../test/support/property.ts';
-import { declaresPropertyInAnyBranch } from './fitting.ts';
+import { declaresPropertyInAnyBranch } from './match-defaults.ts';
 import { indexSchema } from './schema-index.ts';
 import { compileSchema, type SchemaValidator } from './validator.ts';
 import { applyDefaults } from './with-defaults.ts';

@@ -1,6 +1,6 @@
 import type { Value } from '@colonnade/value';
-import { allowsProperty, declaresPropertyInAnyBranch, type TemplateDefaults } from './fitting.ts';
-import { planDefaultEdits } from './placing.ts';
+import { allowsProperty, declaresPropertyInAnyBranch, type TemplateDefaults } from './match-defaults.ts';
+import { planDefaultEdits } from './place-defaults.ts';
 import { rebuildSchema } from './rebuild.ts';
 import type { SchemaValidator } from './validator.ts';
 

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { toColonnadeError } from '@colonnade/contracts/basics';
 import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
-import { findNewViolations, type ValidationCases } from './new-faults.ts';
+import { findNewViolations, type ValidationCases } from './new-violations.ts';
 import type { PatternBuffer } from './pattern-watch.ts';
 import type { SchemaJob, SchemaReply, SchemaResult } from './schema-thread.ts';
 import { rejectIfUnreliable } from './unreliable.ts';

@@ -14,7 +14,7 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import type { Kms } from '../kms/kms.ts';
 import { parseFieldPath } from './outlines/reveal.ts';
 import { prepareOutline } from './outlines/write.ts';

@@ -12,7 +12,7 @@ import { isMapping, splitJsonMembers, stringifyOrdered, type Value } from '@colo
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput } from '../http/body.ts';
-import type { SchemaEngine } from '../schemas/schemas.ts';
+import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
 import type { EventPacer } from './pace.ts';
@@ -22,7 +22,7 @@ import {
   type IncomingEvent,
   publishServiceEvent,
 } from './publish.ts';
-import { NoRoom, type StreamCapacity } from './room.ts';
+import { NoRoom, type StreamCapacity } from './stream-capacity.ts';
 
 export type AcceptEventDeps = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;

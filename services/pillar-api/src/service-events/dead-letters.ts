@@ -14,7 +14,7 @@ import {
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { stringifyCanonical, type Value } from '@colonnade/value';
-import { hasSecretEventFields } from './own-types.ts';
+import { hasSecretEventFields } from './event-types.ts';
 
 /** The fields that are kept even when an event's data is dropped. */
 const ENVELOPE_FIELDS = ['id', 'type', 'subject', 'time'] as const;

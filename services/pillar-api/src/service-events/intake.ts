@@ -2,7 +2,7 @@ import type { Publication } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
-import { NoRoom } from './room.ts';
+import { NoRoom } from './stream-capacity.ts';
 
 type StoreResult = Parameters<Publication['accept']>[0];
 

@@ -3,7 +3,7 @@ import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
-import { enforceRateLimit } from '../http/rates.ts';
+import { enforceRateLimit } from '../http/rate-limit.ts';
 import { getOperation, type Route, writeResponse } from '../http/route.ts';
 import { type AcceptEventDeps, acceptEvent, type EventSender, identifySender, storeEvent } from './accept.ts';
 import { parseEventRequest } from './http-binding.ts';

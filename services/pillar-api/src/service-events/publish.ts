@@ -20,9 +20,9 @@ import {
   stringifyOrdered,
   type Value,
 } from '@colonnade/value';
-import type { SchemaEngine } from '../schemas/schemas.ts';
-import { getEventTypes } from './own-types.ts';
-import type { StreamCapacity } from './room.ts';
+import type { SchemaEngine } from '../schemas/schema-engine.ts';
+import { getEventTypes } from './event-types.ts';
+import type { StreamCapacity } from './stream-capacity.ts';
 
 const MAX_LISTED_TYPES = 10;
 

@@ -2,7 +2,7 @@ import type { Exchange, Inbox } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
 import { type JobRound, type NextRound, runJobsTogether } from '@colonnade/service-kit/jobs';
 import { type FeedDeps, openFeed } from './feed.ts';
-import { type InboxUsage, rereadInboxUsage } from './inbox-room.ts';
+import { type InboxUsage, rereadInboxUsage } from './inbox-capacity.ts';
 import { openWebhookPush, type WebhookPushDeps } from './push.ts';
 import type { RosterStore } from './roster.ts';
 import type { StreamScanner } from './scan.ts';

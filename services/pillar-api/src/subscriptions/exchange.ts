@@ -20,7 +20,7 @@ import type { Health, Logger } from '@colonnade/service-kit';
 import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { getHostRateKey, recordAcceptedKey } from '../http/key-rates.ts';
+import { getHostRateKey, recordAcceptedKey } from '../http/host-rate-keys.ts';
 import type { Kms } from '../kms/kms.ts';
 import { createEventIntake } from '../service-events/intake.ts';
 import { createIntakeSteps, type IntakeDeps } from '../service-events/over-nats.ts';

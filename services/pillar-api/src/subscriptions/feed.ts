@@ -5,7 +5,7 @@ import { pause } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { openBookmark } from './bookmark.ts';
 import { type BranchDeps, readBranchLookup } from './branches.ts';
-import { type InboxUsage, trackInboxCapacity } from './inbox-room.ts';
+import { type InboxUsage, trackInboxCapacity } from './inbox-capacity.ts';
 import { type PageBus, readStreamPage } from './pages.ts';
 import {
   addPageToBacklog,

@@ -1,6 +1,6 @@
 import type { Bus, Inbox } from '@colonnade/bus';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { countFreeSlots } from './inbox-room.ts';
+import { countFreeSlots } from './inbox-capacity.ts';
 import { type InboxProgress, readProgress } from './position.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 import { isPaused, readWebhookState, type WebhookState } from './webhook-state.ts';

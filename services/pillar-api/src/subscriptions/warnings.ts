@@ -1,6 +1,6 @@
 import { matchesEvent, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
-import { getEventTypes } from '../service-events/own-types.ts';
+import { getEventTypes } from '../service-events/event-types.ts';
 import { readServices } from './subscriber.ts';
 
 const MAX_LISTED_NAMES = 20;

@@ -10,10 +10,10 @@ import {
 import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
-import { createFieldError } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import type { HandlerInput } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { SchemaEngine } from '../schemas/schemas.ts';
+import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
 import { parseIdentityBlock, toStoredDelivery } from './identity-block.ts';

@@ -1,7 +1,8 @@
 import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
-import type { MergeHandler } from '../answering.ts';
+import type { MergeHandler } from '../merge-handler.ts';
 import { createMergerName } from '../merger-name.ts';
+import { createFitnessRegistry } from './fitness-registry.ts';
 import { addRefresh, type RefreshRequest, removeIdleConsumer, type StreamViolation } from './functions.ts';
 import { type EntryOutcome, type HandleEntryDeps, handleEntry } from './handle-entry.ts';
 import { createBacklogTracker, createInFlightEntries } from './in-flight.ts';
@@ -12,7 +13,6 @@ import { createRedis, fromRedisError, isUnknownFunctionError, type RedisAddress 
 import { createReplyStore } from './replies.ts';
 import { type BridgeSession, createBridgeSession, type SessionTelemetry } from './session.ts';
 import { createRequestStreams, createStreamViolationRecorder } from './streams.ts';
-import { createFitnessRegistry } from './witness.ts';
 
 type BridgeOptions = MergeHandler & {
   redis: RedisAddress;

@@ -10,9 +10,9 @@ import {
 import { SEALED_REPLY_OVERHEAD } from '@colonnade/contracts/bridge-seal';
 import { withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
-import type { MergeResult } from '../answer-merge.ts';
-import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../answering.ts';
 import type { Reservation } from '../byte-budget.ts';
+import type { MergeResult } from '../handle-merge.ts';
+import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../merge-handler.ts';
 import { handleStatus, type StatusDeps } from './handle-status.ts';
 import {
   type BridgeEntry,

@@ -1,6 +1,6 @@
 import { type BridgeStatus, ColonnadeError, LIMITS, startCall, toColonnadeError } from '@colonnade/contracts';
-import { auditRefusal, type MergeHandler } from '../answering.ts';
 import type { ForwardStatus } from '../forward-status.ts';
+import { auditRefusal, type MergeHandler } from '../merge-handler.ts';
 import { type BridgeEntry, findClockError, getEntryTimeMs, serializeErrorReply } from './messages.ts';
 import type { StoreReply } from './replies.ts';
 import type { OpenedRequest } from './seals.ts';

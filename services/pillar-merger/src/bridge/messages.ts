@@ -14,7 +14,7 @@ import {
 } from '@colonnade/contracts';
 import { getCurrentTraceId } from '@colonnade/service-kit/spans';
 import { listCanonicalMembers, stringifyCanonical, stringifyOrdered, type Value } from '@colonnade/value';
-import type { MergeResult } from '../answer-merge.ts';
+import type { MergeResult } from '../handle-merge.ts';
 
 /** One entry of a master's stream, as read from Redis. */
 export type BridgeEntry = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Redis } from 'ioredis';
-import { createConnectionStatus } from '../verdict.ts';
+import { createConnectionStatus } from '../connection-status.ts';
 import { checkRedis } from './check-redis.ts';
 import { fromRedisError } from './redis.ts';
 

@@ -1,7 +1,7 @@
 import { BRIDGE_ALIVE_KEY, ColonnadeError } from '@colonnade/contracts';
 import { withTimeout } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
-import { createConnectionStatus } from '../verdict.ts';
+import { createConnectionStatus } from '../connection-status.ts';
 import { checkRedis } from './check-redis.ts';
 import { loadFunctions } from './functions.ts';
 import { fromRedisError, isReplicaError, ON_REPLICA_EVENT } from './redis.ts';

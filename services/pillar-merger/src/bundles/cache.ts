@@ -2,7 +2,7 @@ import type { BundleLabel, CallContext, kmsBundle } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { LRUCache } from 'lru-cache';
 import type { z } from 'zod';
-import { type SecretRequester, splitBatches, toKmsItem } from '../open-secrets.ts';
+import { type SecretRequester, splitBatches, toKmsItem } from '../decrypt-secrets.ts';
 
 /** Secrets from one scope that crypto-kms has encrypted together. */
 export type Bundle = { label: BundleLabel; sealed: Buffer };

@@ -9,9 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { toKmsError } from '../open-secrets.ts';
+import { toKmsError } from '../decrypt-secrets.ts';
 import { createBundleCache, groupSecrets, type SecretGroup } from './cache.ts';
-import { createReleaseBatcher, type MergeFacts } from './groups.ts';
+import { createReleaseBatcher, type MergeFacts } from './release-batcher.ts';
 
 /**
  * Decrypts a merge's secrets from their bundles. On success, crypto-kms has audited the merge.

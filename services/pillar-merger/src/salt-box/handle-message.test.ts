@@ -5,7 +5,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
 import type { ClaimState } from './claims.ts';
 import { handleMessage, type MessageDeps, type SaltBoxRequest } from './handle-message.ts';
-import { createSemaphore } from './places.ts';
+import { createSemaphore } from './semaphore.ts';
 
 mock.method(performance, 'now', () => 10_000);
 mock.timers.enable({ apis: ['setTimeout'] });

@@ -1,13 +1,13 @@
 import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import { pause, withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
-import type { MergeResult } from '../answer-merge.ts';
-import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../answering.ts';
 import { toBridgeError } from '../bridge/messages.ts';
 import type { Reservation } from '../byte-budget.ts';
+import type { MergeResult } from '../handle-merge.ts';
+import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../merge-handler.ts';
 import type { RequestClaims } from './claims.ts';
 import { formatErrorReply, formatSuccessReply, type SaltBoxMessage } from './messages.ts';
-import type { Semaphore } from './places.ts';
+import type { Semaphore } from './semaphore.ts';
 
 /** A message, with its master's token and its arrival time from `performance.now()`. */
 export type SaltBoxRequest = SaltBoxMessage & { token: string; startedMs: number };

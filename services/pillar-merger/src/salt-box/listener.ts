@@ -1,6 +1,6 @@
 import { LIMITS, toColonnadeError } from '@colonnade/contracts';
-import type { MergeHandler } from '../answering.ts';
 import { createRedis, type RedisAddress } from '../bridge/redis.ts';
+import type { MergeHandler } from '../merge-handler.ts';
 import { createMergerName } from '../merger-name.ts';
 import { createRequestClaims } from './claims.ts';
 import {
@@ -10,7 +10,7 @@ import {
   type SaltBoxRequest,
 } from './handle-message.ts';
 import { parseSaltBoxMessage } from './messages.ts';
-import { createSemaphore } from './places.ts';
+import { createSemaphore } from './semaphore.ts';
 import { openSubscription, type SaltBoxSubscription, type SubscriptionTelemetry } from './subscription.ts';
 import { readMasterToken } from './tokens.ts';
 

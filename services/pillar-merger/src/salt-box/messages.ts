@@ -11,8 +11,8 @@ import { BASE_ENV } from '@colonnade/merge';
 import { attachRawJson, isMapping, orderedEntries, stringifyOrdered, type Value } from '@colonnade/value';
 import { decodeOutlineKey, getMarkerContent, getMarkerTag } from '@colonnade/value/outline';
 import { z } from 'zod';
-import type { MergeResult } from '../answer-merge.ts';
 import { checkReplySize, serializePillar, toTracedBridgeError } from '../bridge/messages.ts';
+import type { MergeResult } from '../handle-merge.ts';
 
 /** A message that can be replied to, even if the reply is an error. */
 export type SaltBoxMessage = {

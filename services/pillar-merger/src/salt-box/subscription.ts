@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { BRIDGE_EVENT, type ServiceVitals } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { fromRedisError, ON_REPLICA_EVENT } from '../bridge/redis.ts';
-import { createConnectionStatus } from '../verdict.ts';
+import { createConnectionStatus } from '../connection-status.ts';
 import type { RequestClaims } from './claims.ts';
 
 /** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */

@@ -5,14 +5,14 @@ import { setManifestAnnotation } from '../rules/annotate.ts';
 import { sha256Hex } from '../rules/certificates.ts';
 import { type ApiServerStarts, addStarts, isCrashLoop, NO_STARTS } from '../rules/crash-loop.ts';
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
+import { appendNodeState, describeRollingBack } from '../rules/node-messages.ts';
 import {
   chooseNextAction,
   hasUnfinishedWork,
   type NodeAction,
   type NodeContext,
   type NodePlan,
-} from '../rules/node-machine.ts';
-import { appendNodeState, describeRollingBack } from '../rules/node-messages.ts';
+} from '../rules/node-state-machine.ts';
 import type { OidcSpec } from '../spec.ts';
 import type { NodePhase } from '../status.ts';
 import type { NodeSession, NodeSessionAccess } from './session.ts';

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { runTool } from '../../test/pki.ts';
 import { sha256Hex } from '../rules/certificates.ts';
-import { parseNodeFacts } from './parse-look.ts';
+import { parseNodeFacts } from './parse-node-facts.ts';
 import { shellQuote } from './session.ts';
 
 const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');

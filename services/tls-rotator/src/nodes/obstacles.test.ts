@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockClocks } from '../../../../test/support/mock-clocks.ts';
-import type { NodeInspection } from './look.ts';
+import type { NodeInspection } from './inspect-nodes.ts';
 import { findObstacle } from './obstacles.ts';
 
 test('a node needs an operator only if it stays down', (t) => {

@@ -1,7 +1,7 @@
-import { findDownReason, hasUnfinishedWork } from '../rules/node-machine.ts';
+import { findDownReason, hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { ONLY_NODE_MESSAGE } from '../rules/rollout.ts';
 import type { RotationRefusal } from '../spec.ts';
-import type { NodeInspection } from './look.ts';
+import type { NodeInspection } from './inspect-nodes.ts';
 import type { RolloutResult } from './plan-node.ts';
 
 /**

@@ -1,10 +1,10 @@
 import type { TlsStep } from '@colonnade/contracts';
 import { RETRY_ANNOTATION } from '../kube/client.ts';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
-import { removeUnparsableCertificates } from '../rules/bundles.ts';
+import { removeUnparsableCertificates } from '../rules/ca-bundles.ts';
 import { sha256Hex } from '../rules/certificates.ts';
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
-import type { NodePlan } from '../rules/node-machine.ts';
+import type { NodePlan } from '../rules/node-state-machine.ts';
 import { buildNodeBundle, type TrustFacts } from '../rules/rollout.ts';
 import type { TlsSource } from '../source.ts';
 import { getCaFilePath, type IngressTls, type OidcSpec, type RotationRefusal } from '../spec.ts';

@@ -1,8 +1,8 @@
 import type { KubeClient } from '../kube/client.ts';
-import { chooseNextAction, hasUnfinishedWork } from '../rules/node-machine.ts';
+import { chooseNextAction, hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { findRestartBlocker } from '../rules/rollout.ts';
 import type { Allowlist, OidcSpec } from '../spec.ts';
-import { inspectNodes, type NodeInspection } from './look.ts';
+import { inspectNodes, type NodeInspection } from './inspect-nodes.ts';
 import { computeStopSignature, type NodeRoller, type NodeStep, type RolloutPlanJob } from './plan-node.ts';
 import { createNodeSession } from './session.ts';
 

@@ -1,13 +1,13 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from '../kube/client.ts';
 import type { ActivityRecorder } from '../record/recorder.ts';
-import { hasUnfinishedWork } from '../rules/node-machine.ts';
 import { describeDuplicateManifests } from '../rules/node-messages.ts';
+import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { findRestartBlocker, pickNextNode } from '../rules/rollout.ts';
 import type { Allowlist } from '../spec.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveNodeJob, type DriveNodeResult, driveNode } from './drive-node.ts';
-import { inspectNodes, type NodeInspection } from './look.ts';
+import { inspectNodes, type NodeInspection } from './inspect-nodes.ts';
 import { findObstacle, withObstacle } from './obstacles.ts';
 import {
   buildDoneResult,

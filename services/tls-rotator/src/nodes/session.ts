@@ -11,7 +11,7 @@ import {
   inspectApiServer,
   type ReadyProbe,
 } from './api-server.ts';
-import { parseNodeFacts } from './parse-look.ts';
+import { parseNodeFacts } from './parse-node-facts.ts';
 
 /** Paths on a node, which are passed to the helper script as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeFacts } from '../rules/node-facts.ts';
-import type { NodeInspection } from './look.ts';
+import type { NodeInspection } from './inspect-nodes.ts';
 import { createNodeStatusRows, isNodeInProgress } from './status-rows.ts';
 
 test('work counts as started even in the same second that earlier work finished', (t) => {

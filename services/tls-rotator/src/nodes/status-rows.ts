@@ -1,7 +1,7 @@
 import { getNodeCaHash, type NodeFacts } from '../rules/node-facts.ts';
-import { hasUnfinishedWork } from '../rules/node-machine.ts';
+import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { getKubeTimestamp, type NodePhase, type NodeStatus } from '../status.ts';
-import type { NodeInspection } from './look.ts';
+import type { NodeInspection } from './inspect-nodes.ts';
 import { isNodeDone } from './preview.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */

@@ -9,7 +9,7 @@ import {
   runTool,
   type TestCa,
 } from '../../test/pki.ts';
-import { hasAllCertificates, joinBundles } from './bundles.ts';
+import { hasAllCertificates, joinBundles } from './ca-bundles.ts';
 import { checkSource, type SourceMaterial } from './certificates.ts';
 
 describe('the source', () => {

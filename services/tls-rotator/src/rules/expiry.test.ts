@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
+import { computeStatus } from '../compute-status.ts';
 import type { TlsSource } from '../source.ts';
 import { computeConditions } from '../status.ts';
 import { createTelemetry } from '../telemetry.ts';
-import { computeStatus } from '../verdicts.ts';
 import { computeExpiryStages } from './expiry.ts';
 
 const DAY_MS = 86_400_000;

@@ -5,7 +5,7 @@ import { fc } from '../../../../test/support/property.ts';
 import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '../../test/model-node.ts';
 import { addStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
 import type { NodeJournal } from './node-facts.ts';
-import { chooseNextAction, type NodePlan } from './node-machine.ts';
+import { chooseNextAction, type NodePlan } from './node-state-machine.ts';
 
 const PLAN: NodePlan = {
   attempt: 'first',

@@ -7,7 +7,7 @@ import {
   type NodeAction,
   type NodeContext,
   type NodePlan,
-} from './node-machine.ts';
+} from './node-state-machine.ts';
 
 const PLAN: NodePlan = {
   attempt: 'first',

@@ -1,4 +1,4 @@
-import { hasAllCertificates, joinBundles } from './bundles.ts';
+import { hasAllCertificates, joinBundles } from './ca-bundles.ts';
 import { sha256Hex } from './certificates.ts';
 
 export type NodeView = {

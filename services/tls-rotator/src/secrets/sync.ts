@@ -1,6 +1,6 @@
 import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import type { KubeClient, KubeSecret } from '../kube/client.ts';
-import type { LeafCertificate } from '../rules/replacement.ts';
+import type { LeafCertificate } from '../rules/leaf-certificate.ts';
 import {
   isContested,
   type NamespaceSelection,

@@ -9,7 +9,7 @@ import {
   undefinedIfNotFound,
 } from '../kube/client.ts';
 import { isTrustedBy, sha256Hex } from '../rules/certificates.ts';
-import { type LeafCertificate, parseLeafCertificate } from '../rules/replacement.ts';
+import { type LeafCertificate, parseLeafCertificate } from '../rules/leaf-certificate.ts';
 
 /** The cached view of a Secret. It holds a hash instead of the data, so that no private key stays in memory. */
 export type TargetView = {

@@ -3,7 +3,7 @@ import { connect } from 'node:tls';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient, KubeList, KubeObject } from '../kube/client.ts';
 import { sha256Hex } from '../rules/certificates.ts';
-import { coversHost, parseLeafCertificate } from '../rules/replacement.ts';
+import { coversHost, parseLeafCertificate } from '../rules/leaf-certificate.ts';
 import type { IngressTlsSpec } from '../spec.ts';
 import type { ServedHost, ServedStatus } from '../status.ts';
 

@@ -6,7 +6,7 @@ from ..outline import write_path
 from .secret_fields import Pillar
 from .stored import search_all
 
-# `pull` and `plan` read this pillar too, in packages/cli/src/files/suspects.ts.
+# `pull` and `plan` read this pillar too, in packages/cli/src/files/suspected-secrets.ts.
 _PILLAR = "colonnade_plain"
 
 

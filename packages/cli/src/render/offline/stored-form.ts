@@ -16,8 +16,8 @@ import {
   type PathStep,
 } from '@colonnade/value/outline';
 import { type FilePillar, toPillarenv } from './estate.ts';
+import { fakeCertificate, fakePassword, fakeSshKey } from './stand-ins.ts';
 import type { TestValueLookup } from './test-values.ts';
-import { fakeCertificate, fakePassword, fakeSshKey } from './throwaway.ts';
 
 /** A pillar as the merger would read it from the store, along with what crypto-kms would decrypt. */
 export type StoredPillar = PillarRecord & {

@@ -15,7 +15,7 @@ import {
   setField,
   valueToOutline,
 } from '@colonnade/value/outline';
-import { fakePassword } from './throwaway.ts';
+import { fakePassword } from './stand-ins.ts';
 
 /**
  * Builds the stand-in for a pillar that is encrypted as a whole. The files don't show its shape, so it gets the

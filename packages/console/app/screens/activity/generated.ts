@@ -5,8 +5,8 @@ import {
   isGeneratedName,
   listMarkers,
 } from '@colonnade/value/outline';
-import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
+import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import type { ActivityEntry } from './entry.ts';
 

@@ -1,8 +1,8 @@
 import { formatName } from '@colonnade/value/json';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
+import { linkTo } from '../../lib/router.ts';
 
 const MAX_MINIONS_SHOWN = 20;
 

@@ -7,12 +7,12 @@ import {
   hasPermissionOn,
   listRoleCollections,
   readCollections,
-} from '../../api/rights.ts';
-import { linkTo, navigate } from '../../lib/address.ts';
+} from '../../api/permissions.ts';
+import { Button } from '../../components/controls.tsx';
+import { List } from '../../components/list.tsx';
+import { AccessDenied, Await, describeRoles, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { Button } from '../../parts/controls.tsx';
-import { List } from '../../parts/list.tsx';
-import { AccessDenied, Await, describeRoles, EmptyState } from '../../parts/states.tsx';
+import { linkTo, navigate } from '../../lib/router.ts';
 import { useCounts } from '../minions/minions.tsx';
 import { CreateCollection, canCreateCollection } from './create.tsx';
 import { CollectionDetail } from './detail.tsx';

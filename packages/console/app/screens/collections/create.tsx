@@ -1,12 +1,12 @@
 import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { createCollection, deleteCollection } from '../../api/fleet.ts';
-import { hasCollectionPermission, listRoleCollections } from '../../api/rights.ts';
-import { linkTo, navigate } from '../../lib/address.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { TextField } from '../../parts/labelled.tsx';
-import { Modal } from '../../parts/modal.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { hasCollectionPermission, listRoleCollections } from '../../api/permissions.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { TextField } from '../../components/form-fields.tsx';
+import { Modal } from '../../components/modal.tsx';
+import { showToast } from '../../components/toast.tsx';
+import { linkTo, navigate } from '../../lib/router.ts';
 import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
 import type { CollectionsById } from './tree.ts';
 

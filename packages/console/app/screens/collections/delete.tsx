@@ -2,12 +2,12 @@ import { formatName } from '@colonnade/value/json';
 import { callApi } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
-import { linkTo, navigate } from '../../lib/address.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Modal, Notice } from '../../components/modal.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Modal, Notice } from '../../parts/modal.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { linkTo, navigate } from '../../lib/router.ts';
 import type { CollectionsById } from './tree.ts';
 
 const MAX_NAMES_SHOWN = 5;

@@ -4,12 +4,12 @@ import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Modal } from '../../parts/modal.tsx';
-import { Picker } from '../../parts/picker.tsx';
-import { ActionError } from '../../parts/states.tsx';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Modal } from '../../components/modal.tsx';
+import { Picker } from '../../components/picker.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { MembershipPreviewList, useMembershipPreview } from '../minions/membership-preview.tsx';
 import { readMinion, saveMembershipsWithUndo } from '../minions/memberships.tsx';
-import { MembershipPreviewList, useMembershipPreview } from '../minions/outlook.tsx';
 
 /** Fetch more results than the picker shows, so that an exact match is likely to be among them. */
 const SEARCH_LIMIT = '100';

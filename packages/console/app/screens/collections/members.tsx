@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { hasCollectionPermission, hasMinionPermission } from '../../api/rights.ts';
-import { Button, FilterInput } from '../../parts/controls.tsx';
+import { hasCollectionPermission, hasMinionPermission } from '../../api/permissions.ts';
+import { Button, FilterInput } from '../../components/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
 import { ChangeMember, type MemberAction } from './member-dialog.tsx';
 

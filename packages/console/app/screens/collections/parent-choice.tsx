@@ -1,7 +1,7 @@
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { hasCollectionPermission } from '../../api/rights.ts';
-import { SelectField } from '../../parts/labelled.tsx';
+import { hasCollectionPermission } from '../../api/permissions.ts';
+import { SelectField } from '../../components/form-fields.tsx';
 import type { CollectionsById } from './tree.ts';
 
 /** Returns the collections that the user may choose as a parent. */

@@ -1,15 +1,15 @@
 import { useMemo } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
-import { hasPermissionOn } from '../../api/rights.ts';
-import { linkTo, navigate } from '../../lib/address.ts';
+import { hasPermissionOn } from '../../api/permissions.ts';
+import { KeyName } from '../../components/controls.tsx';
+import { List } from '../../components/list.tsx';
+import { NewPillarButton } from '../../components/new-pillar.tsx';
+import { Await, describeRoles } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
+import { linkTo, navigate } from '../../lib/router.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { KeyName } from '../../parts/controls.tsx';
-import { List } from '../../parts/list.tsx';
-import { NewPillarButton } from '../../parts/new-pillar.tsx';
-import { Await, describeRoles } from '../../parts/states.tsx';
 
 /** Lists the pillars of a collection, or those of `base` if no ID is given. */
 export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: string }) {

@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
-import { Button } from '../../parts/controls.tsx';
-import { Icon } from '../../parts/icon.tsx';
+import { Button } from '../../components/controls.tsx';
+import { Icon } from '../../components/icon.tsx';
 import {
   type ConditionDraft,
   FIELD_EXAMPLES,

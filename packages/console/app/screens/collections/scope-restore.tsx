@@ -3,12 +3,12 @@ import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { submitWrite } from '../../api/write.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { useSafeguards } from '../../components/safeguards.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { useSafeguards } from '../../parts/safeguards.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
 
 const GROUPS = [
   ['update', 'Will be reverted'],

@@ -1,6 +1,6 @@
 import type { HealthProblem, HealthReport, PartName } from '@colonnade/contracts';
 import { hasPermission } from '../../api/client.ts';
-import { linkTo } from '../../lib/address.ts';
+import { linkTo } from '../../lib/router.ts';
 import { PARTS } from '../system/parts.ts';
 import { linkToView, SYSTEM_VIEWS, type ViewId } from '../system/views.ts';
 

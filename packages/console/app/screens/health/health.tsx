@@ -1,13 +1,13 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import { Icon } from '../../parts/icon.tsx';
-import { Await } from '../../parts/states.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { Await } from '../../components/states.tsx';
 import { listUnfinishedRotations } from '../system/rotation-state.ts';
 import { linkToView } from '../system/views.ts';
-import { HealthStats } from './figures.tsx';
 import { listFindings } from './findings.ts';
 import { Problems } from './problems.tsx';
+import { HealthStats } from './stats.tsx';
 import { Timeline } from './timeline.tsx';
 
 export function describeHealth(report: HealthReport | undefined): string | undefined {

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 import { callApi, hasStatus } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 
 /** Runs all hooks of an event manually. The run history does not store variables, so the user reviews them first. */
 export function RunHooks({

@@ -1,7 +1,7 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { linkTo } from '../../lib/address.ts';
+import { Icon } from '../../components/icon.tsx';
 import {
   DAY_MS,
   formatCount,
@@ -10,7 +10,7 @@ import {
   formatTimeOfDay,
   HOUR_MS,
 } from '../../lib/format.ts';
-import { Icon } from '../../parts/icon.tsx';
+import { linkTo } from '../../lib/router.ts';
 
 /** The position of the current time on the timeline, in percent. */
 const NOW_PERCENT = 60;

@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import { hasPermission } from '../../api/client.ts';
+import { hasPermissionOn } from '../../api/permissions.ts';
 import type { PillarVersionView } from '../../api/pillars.ts';
-import { hasPermissionOn } from '../../api/rights.ts';
+import { Button } from '../../components/controls.tsx';
+import { canRestore, RestoreForm, type RestoreRequest } from '../../components/restore-form.tsx';
 import { openEditor } from '../../editor/task.ts';
-import { route, setQuery } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
+import { route, setQuery } from '../../lib/router.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { Button } from '../../parts/controls.tsx';
-import { canRestore, RestoreForm, type RestoreRequest } from '../../parts/put-back.tsx';
 import type { PreviewedDrafts } from './drafts.tsx';
 import type { KeyRow } from './rows.ts';
 

@@ -5,16 +5,16 @@ import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
 import { restorePillar } from '../../api/pillars.ts';
 import { catchProposed, writeEach } from '../../api/write.ts';
+import { Button } from '../../components/controls.tsx';
+import { useReason } from '../../components/reason.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showProposedToast, showToast } from '../../components/toast.tsx';
 import { dropDraft, listDrafts } from '../../editor/drafts.ts';
+import { describeDraft } from '../../editor/drafts-menu.tsx';
 import { type PendingChange, saveChange } from '../../editor/save.ts';
 import type { MinionId } from '../../editor/task.ts';
-import { describeDraft } from '../../editor/waiting.tsx';
-import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
-import { Button } from '../../parts/controls.tsx';
-import { useReason } from '../../parts/reason.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showProposedToast, showToast } from '../../parts/toast.tsx';
+import { linkTo } from '../../lib/router.ts';
 
 /** The drafts that a minion's screen previews as if they were saved. */
 export type PreviewedDrafts = { minion: MinionId; changes: readonly PendingChange[] };

@@ -2,8 +2,8 @@ import type { ExplainResponse } from '@colonnade/contracts';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { linkTo } from '../../lib/address.ts';
 import { formatCount, formatDateTime } from '../../lib/format.ts';
+import { linkTo } from '../../lib/router.ts';
 
 type Generation = ExplainResponse['generation'];
 

@@ -1,12 +1,12 @@
 import { canYieldSecret, isGeneratedName, listSealedFields, valueToOutline } from '@colonnade/value/outline';
-import { hasPermissionOn } from '../../api/rights.ts';
+import { hasPermissionOn } from '../../api/permissions.ts';
+import { Button } from '../../components/controls.tsx';
+import { acceptsNewPillars } from '../../components/new-pillar.tsx';
 import { type CreateTask, type EditorTask, openEditor } from '../../editor/task.ts';
-import { linkTo, route, setQuery } from '../../lib/address.ts';
 import { formatAgo } from '../../lib/format.ts';
+import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue, isWholeSecret } from '../../lib/values.ts';
-import { Button } from '../../parts/controls.tsx';
-import { acceptsNewPillars } from '../../parts/new-pillar.tsx';
 import type { PreviewedDrafts } from './drafts.tsx';
 import { getScopeRole, type KeyRow } from './rows.ts';
 

@@ -1,24 +1,24 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { hasChanged } from '../../api/live.ts';
+import { hasChanged } from '../../api/change-stream.ts';
 import { refresh } from '../../api/load.ts';
-import { linkTo, route } from '../../lib/address.ts';
+import { Chip, CollectionLinks, FilterInput, UpdatesButton } from '../../components/controls.tsx';
+import { NewPillarButton } from '../../components/new-pillar.tsx';
+import { linkTo, route } from '../../lib/router.ts';
 import { describeScope, getShortHostname } from '../../lib/scopes.ts';
 import { isStop } from '../../lib/values.ts';
-import { Chip, CollectionLinks, FilterInput, UpdatesButton } from '../../parts/controls.tsx';
-import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Memberships } from '../minions/memberships.tsx';
 import { StateLine } from '../minions/state.tsx';
-import { selectPillar } from './choice.ts';
 import { DraftTray, type PreviewedDrafts, useDrafts } from './drafts.tsx';
+import { ExplainPanel } from './explain-panel.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
-import { MinionTimeline } from './rail.tsx';
 import { buildMissingRow, type KeyRow, type MinionPillars } from './rows.ts';
+import { selectPillar } from './selection.ts';
 import { KeyTable } from './table.tsx';
+import { MinionTimeline } from './timeline.tsx';
 import { useMinion } from './use-minion.ts';
-import { ExplainPanel } from './why.tsx';
 
 const VIEWS: { id?: string; label: string; matches: (row: KeyRow) => boolean }[] = [
   { label: 'All', matches: () => true },

@@ -1,5 +1,5 @@
 import type { ExplainedPolicies } from '@colonnade/contracts';
-import { linkTo, route } from '../../lib/address.ts';
+import { linkTo, route } from '../../lib/router.ts';
 
 type DirectiveUse = ExplainedPolicies['order'][number]['directives'][number];
 

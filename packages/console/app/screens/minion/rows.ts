@@ -6,8 +6,8 @@ import { describeOtherValue, formatChange } from '../../lib/changes.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isSameValue, type ValueHolder } from '../../lib/values.ts';
-import { createLatestChangeCheck } from './latest.ts';
-import { describeChange } from './note.ts';
+import { describeChange } from './change-note.ts';
+import { createLatestChangeCheck } from './latest-change.ts';
 
 type Key = ExplainResponse['keys'][number];
 type Layer = Key['winner'];

@@ -1,16 +1,16 @@
 import { useMemo } from 'preact/hooks';
 import type { LoadState } from '../../api/load.ts';
+import { KeyName, Time } from '../../components/controls.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { List } from '../../components/list.tsx';
+import { Await, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { KeyName, Time } from '../../parts/controls.tsx';
-import { Icon } from '../../parts/icon.tsx';
-import { List } from '../../parts/list.tsx';
-import { Await, EmptyState } from '../../parts/states.tsx';
-import { openPillar, selectPillar } from './choice.ts';
 import { getScopeRole, isDefinition, type KeyRow } from './rows.ts';
+import { openPillar, selectPillar } from './selection.ts';
 
 type Heading = { heading: string; count: number };
 type TableProps = {

@@ -3,8 +3,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi, hasStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
 import type { PendingChange } from '../../editor/save.ts';
-import { route } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
+import { route } from '../../lib/router.ts';
 import { toApiTarget } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
 import {

@@ -2,10 +2,10 @@ import { formatName } from '@colonnade/value/json';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { Collection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasCollectionPermission, readCollections } from '../../api/rights.ts';
-import { Button } from '../../parts/controls.tsx';
-import { Picker } from '../../parts/picker.tsx';
-import { ActionError } from '../../parts/states.tsx';
+import { hasCollectionPermission, readCollections } from '../../api/permissions.ts';
+import { Button } from '../../components/controls.tsx';
+import { Picker } from '../../components/picker.tsx';
+import { ActionError } from '../../components/states.tsx';
 
 type Props = { ids: readonly string[]; onChange: (ids: string[]) => void };
 

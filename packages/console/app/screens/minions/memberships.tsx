@@ -3,15 +3,15 @@ import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type Minion, saveMemberships } from '../../api/fleet.ts';
 import { useAction, useLoad } from '../../api/load.ts';
-import { hasMinionPermission } from '../../api/rights.ts';
+import { hasMinionPermission } from '../../api/permissions.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Button } from '../../parts/controls.tsx';
-import { Modal } from '../../parts/modal.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Button } from '../../components/controls.tsx';
+import { Modal } from '../../components/modal.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { CollectionOrder } from './collection-order.tsx';
-import { MembershipPreviewList, useMembershipPreview } from './outlook.tsx';
+import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
 /** The memberships that the user started from, and the ones they want. */
 type Draft = { original: readonly string[]; desired: readonly string[] };

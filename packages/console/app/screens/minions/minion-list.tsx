@@ -2,9 +2,9 @@ import { formatName } from '@colonnade/value/json';
 import { callApi, hasPermission } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
-import { linkTo, navigate, route } from '../../lib/address.ts';
-import { List } from '../../parts/list.tsx';
-import { Await, EmptyState } from '../../parts/states.tsx';
+import { List } from '../../components/list.tsx';
+import { Await, EmptyState } from '../../components/states.tsx';
+import { linkTo, navigate, route } from '../../lib/router.ts';
 import { HOST_FILTERS, StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
 import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasMinionPermission } from '../../api/rights.ts';
-import { linkTo, route, setQuery } from '../../lib/address.ts';
+import { hasMinionPermission } from '../../api/permissions.ts';
+import { Button, Chip, FilterInput } from '../../components/controls.tsx';
+import { AccessDenied } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { Button, Chip, FilterInput } from '../../parts/controls.tsx';
-import { AccessDenied } from '../../parts/states.tsx';
+import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { MinionList } from './minion-list.tsx';
 import { PendingChip, PendingList, usePending } from './pending.tsx';
 import { RegisterMinion } from './register.tsx';

@@ -3,12 +3,12 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import type { Inventory } from '../../api/fleet.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
-import { route } from '../../lib/address.ts';
+import { Chip } from '../../components/controls.tsx';
+import { List } from '../../components/list.tsx';
+import { Await, EmptyState } from '../../components/states.tsx';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
-import { Chip } from '../../parts/controls.tsx';
-import { List } from '../../parts/list.tsx';
-import { Await, EmptyState } from '../../parts/states.tsx';
-import { PendingMinionDialog } from './decision.tsx';
+import { route } from '../../lib/router.ts';
+import { PendingMinionDialog } from './pending-dialog.tsx';
 
 type Pending = ReturnType<typeof usePending>;
 

@@ -1,14 +1,14 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { saveMemberships } from '../../api/fleet.ts';
-import { route } from '../../lib/address.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { SelectField, TextField } from '../../components/form-fields.tsx';
+import { Modal } from '../../components/modal.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { SelectField, TextField } from '../../parts/labelled.tsx';
-import { Modal } from '../../parts/modal.tsx';
-import { showToast } from '../../parts/toast.tsx';
+import { route } from '../../lib/router.ts';
 import { CollectionOrder } from './collection-order.tsx';
-import { MembershipPreviewList, useMembershipPreview } from './outlook.tsx';
+import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
 const TITLE = 'Register a minion';
 

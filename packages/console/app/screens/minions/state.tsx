@@ -2,8 +2,8 @@ import type { MinionStateName } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { linkTo, route, setQuery } from '../../lib/address.ts';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
+import { linkTo, route, setQuery } from '../../lib/router.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 

@@ -1,6 +1,6 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { hasPermission } from '../../api/client.ts';
-import { linkTo } from '../../lib/address.ts';
+import { linkTo } from '../../lib/router.ts';
 import { findPart, PARTS } from '../system/parts.ts';
 import { linkToView } from '../system/views.ts';
 

@@ -1,14 +1,14 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/words';
 import { useMemo } from 'preact/hooks';
+import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
-import { latestClock } from '../../api/live.ts';
 import { type LoadState, PAGE_SIZE, readPages, refresh, useLoad } from '../../api/load.ts';
+import { hasGlobalPermission, listRoleCollections } from '../../api/permissions.ts';
 import { readProposalActions } from '../../api/proposals.ts';
-import { hasGlobalPermission, listRoleCollections } from '../../api/rights.ts';
-import { linkTo } from '../../lib/address.ts';
+import { CollectionLinks, Time, UpdatesButton } from '../../components/controls.tsx';
 import { DAY_MS, formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
-import { CollectionLinks, Time, UpdatesButton } from '../../parts/controls.tsx';
+import { linkTo } from '../../lib/router.ts';
 import { readActivityEntries } from '../activity/entries.ts';
 import type { ActivityEntry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';

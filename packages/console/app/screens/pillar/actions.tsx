@@ -1,14 +1,14 @@
 import { listMarkers } from '@colonnade/value/outline';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { hasPermissionOn } from '../../api/permissions.ts';
 import type { PillarVersionView } from '../../api/pillars.ts';
-import { hasPermissionOn } from '../../api/rights.ts';
-import { setQuery } from '../../lib/address.ts';
+import { Button } from '../../components/controls.tsx';
+import { Editor } from '../../components/editor.tsx';
+import { canRestore, RestoreForm } from '../../components/restore-form.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
-import { Button } from '../../parts/controls.tsx';
-import { Editor } from '../../parts/editor.tsx';
-import { canRestore, RestoreForm } from '../../parts/put-back.tsx';
+import { setQuery } from '../../lib/router.ts';
 import { Delete, Move, Rename, Seal } from './forms.tsx';
 
 const FORMS = { Rename, Move, Seal, Delete };

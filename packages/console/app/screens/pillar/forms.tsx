@@ -2,6 +2,7 @@
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatName, getNameWarning } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
+import { hasPermissionOn } from '../../api/permissions.ts';
 import {
   type PillarVersionView,
   relocatePillar,
@@ -9,14 +10,13 @@ import {
   sealPillar,
   useImpact,
 } from '../../api/pillars.ts';
-import { hasPermissionOn } from '../../api/rights.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { useScopeChoice } from '../../components/scope-choice.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { keepDraftsInMemory } from '../../editor/drafts.ts';
-import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
+import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { useScopeChoice } from '../../parts/scope-choice.tsx';
-import { showToast } from '../../parts/toast.tsx';
 
 type FormProps = { pillar: PillarVersionView & { pid: string }; onClose: () => void };
 type Destination = Pick<PillarVersionView, 'pillarenv' | 'name'>;

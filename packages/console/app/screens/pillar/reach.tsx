@@ -1,11 +1,11 @@
 import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
 import { useImpact } from '../../api/pillars.ts';
-import { linkTo, navigate } from '../../lib/address.ts';
+import { List } from '../../components/list.tsx';
+import { Await } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
+import { linkTo, navigate } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { List } from '../../parts/list.tsx';
-import { Await } from '../../parts/states.tsx';
 
 /** Lists the minions that a pillar reaches, and marks those for which another scope wins. */
 export function Reach({ pid, name }: { pid: string; name: string }) {

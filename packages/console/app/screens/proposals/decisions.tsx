@@ -3,12 +3,12 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { callApi, isAdmin, withReason } from '../../api/client.ts';
 import { isTransient, refresh, useAction, useLoad } from '../../api/load.ts';
 import { canAcknowledge, isCurrentUser } from '../../api/protections.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Button } from '../../components/controls.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Button } from '../../parts/controls.tsx';
-import { ActionError } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
 import { hasUnlistedEffects } from './plan.tsx';
 
 /** Steps that cannot be undone, and therefore ask for confirmation. */

@@ -3,13 +3,13 @@ import type { EffectRow, RecordRow, ReviewRow, ReviewSection } from '@colonnade/
 import type { ProposalPlan } from '@colonnade/contracts';
 import { type ChangeSides, describeCoverage } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';
-import { linkTo, route } from '../../lib/address.ts';
+import { FilterInput } from '../../components/controls.tsx';
+import { Secret } from '../../components/secret.tsx';
+import { ValueDiff } from '../../components/value-diff.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
+import { linkTo, route } from '../../lib/router.ts';
 import { isSameValue } from '../../lib/values.ts';
-import { FilterInput } from '../../parts/controls.tsx';
-import { ValueDiff } from '../../parts/difference.tsx';
-import { Secret } from '../../parts/secret.tsx';
-import { describeMembershipOrMove } from './words.ts';
+import { describeMembershipOrMove } from './descriptions.ts';
 
 const OPERATION_LABELS = { create: 'Create', update: 'Change', delete: 'Delete' };
 const LABELS: Readonly<Record<string, string>> = {

@@ -5,14 +5,14 @@ import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import { useRoleTree } from '../../api/rights.ts';
-import { linkTo } from '../../lib/address.ts';
+import { useRoleTree } from '../../api/permissions.ts';
+import { Time } from '../../components/controls.tsx';
+import { Await } from '../../components/states.tsx';
 import { formatCount, formatDateTime } from '../../lib/format.ts';
-import { Time } from '../../parts/controls.tsx';
-import { Await } from '../../parts/states.tsx';
+import { linkTo } from '../../lib/router.ts';
 import { Decisions } from './decisions.tsx';
+import { describeProposalState } from './descriptions.ts';
 import { hasNoEffects, hasUnlistedEffects, Review } from './plan.tsx';
-import { describeProposalState } from './words.ts';
 
 const END_STATE_LABELS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
 const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {

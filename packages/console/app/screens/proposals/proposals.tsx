@@ -4,12 +4,12 @@ import { useMemo } from 'preact/hooks';
 import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { readWaitingProposals } from '../../api/proposals.ts';
-import { linkTo, navigate, route } from '../../lib/address.ts';
+import { FilterInput, Time } from '../../components/controls.tsx';
+import { List } from '../../components/list.tsx';
+import { Await, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { FilterInput, Time } from '../../parts/controls.tsx';
-import { List } from '../../parts/list.tsx';
-import { Await, EmptyState } from '../../parts/states.tsx';
-import { describeProposalState, summarizeChanges } from './words.ts';
+import { linkTo, navigate, route } from '../../lib/router.ts';
+import { describeProposalState, summarizeChanges } from './descriptions.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {

@@ -1,15 +1,15 @@
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem, withReason } from '../../api/client.ts';
 import { refresh, useAction, usePages } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/rights.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Button, Time } from '../../components/controls.tsx';
+import { Modal } from '../../components/modal.tsx';
+import { Panel, Table } from '../../components/sheet.tsx';
+import { ActionError, Await } from '../../components/states.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Button, Time } from '../../parts/controls.tsx';
-import { Modal } from '../../parts/modal.tsx';
-import { Panel, Table } from '../../parts/sheet.tsx';
-import { ActionError, Await } from '../../parts/states.tsx';
-import { showToast } from '../../parts/toast.tsx';
 import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
 
 type DeadLetter = ListItem<'GET /services/:id/dead-letters'>;

@@ -1,9 +1,9 @@
 import { formatName, isMapping, type Value, type ValueObject } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
+import { Button } from '../../components/controls.tsx';
+import { CopyButton } from '../../components/copy.tsx';
+import { Details, Modal, Notice } from '../../components/modal.tsx';
 import { formatJson } from '../../lib/values.ts';
-import { Button } from '../../parts/controls.tsx';
-import { CopyButton } from '../../parts/copy.tsx';
-import { Details, Modal, Notice } from '../../parts/modal.tsx';
 
 /** A refused body may be any JSON, so no attribute can be taken for granted. */
 export function formatEventAttribute(event: Value, name: string): string {

@@ -1,8 +1,8 @@
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
+import { Panel } from '../../components/sheet.tsx';
+import { Await } from '../../components/states.tsx';
 import { formatAgo } from '../../lib/format.ts';
-import { Panel } from '../../parts/sheet.tsx';
-import { Await } from '../../parts/states.tsx';
 import { StatusBadge } from '../system/state.tsx';
 import type { Status } from '../system/tone.ts';
 import { LIST_POLL_INTERVAL_MS } from './services.tsx';

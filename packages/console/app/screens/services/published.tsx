@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/rights.ts';
-import { route } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
+import { Button, FilterInput, Time } from '../../components/controls.tsx';
+import { Panel, Table } from '../../components/sheet.tsx';
+import { Await } from '../../components/states.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
-import { Button, FilterInput, Time } from '../../parts/controls.tsx';
-import { Panel, Table } from '../../parts/sheet.tsx';
-import { Await } from '../../parts/states.tsx';
+import { route } from '../../lib/router.ts';
 import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
 
 type RefusedEvent = ListItem<'GET /services/:id/refusals'>;

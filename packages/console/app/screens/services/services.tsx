@@ -1,7 +1,7 @@
 import { useLoad } from '../../api/load.ts';
+import { TableCard } from '../../components/sheet.tsx';
+import { Await } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { TableCard } from '../../parts/sheet.tsx';
-import { Await } from '../../parts/states.tsx';
 import { linkToView } from '../system/views.ts';
 import {
   describeBacklog,

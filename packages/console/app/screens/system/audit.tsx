@@ -1,10 +1,10 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/rights.ts';
-import { linkTo } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
+import { TableCard } from '../../components/sheet.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { TableCard } from '../../parts/sheet.tsx';
+import { linkTo } from '../../lib/router.ts';
 import { StatusBadge } from './state.tsx';
 
 const RECORDS_CHECKED = '200';

@@ -1,7 +1,7 @@
 import type { HealthReport, TlsReport } from '@colonnade/contracts';
+import { Details } from '../../components/modal.tsx';
+import { Table } from '../../components/sheet.tsx';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
-import { Details } from '../../parts/modal.tsx';
-import { Table } from '../../parts/sheet.tsx';
 import { findPart } from './parts.ts';
 import { describeNode, describeRotation } from './rotation-state.ts';
 import { StatusBadge } from './state.tsx';

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
+import { Tabs } from '../../components/tabs.tsx';
 import { formatTimeOfDay } from '../../lib/format.ts';
-import { Tabs } from '../../parts/tabs.tsx';
 import { linkToView, SYSTEM_VIEWS, type ViewId } from './views.ts';
 
 type FrameProps = {

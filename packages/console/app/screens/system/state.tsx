@@ -1,5 +1,5 @@
 import type { HealthPart } from '@colonnade/contracts';
-import { Icon, type IconName } from '../../parts/icon.tsx';
+import { Icon, type IconName } from '../../components/icon.tsx';
 import type { Tone } from './tone.ts';
 
 const TONES: Record<Tone, { icon: IconName; text: string }> = {

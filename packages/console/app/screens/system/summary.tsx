@@ -1,6 +1,6 @@
 import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
+import { Icon } from '../../components/icon.tsx';
 import { formatAgo, formatCount } from '../../lib/format.ts';
-import { Icon } from '../../parts/icon.tsx';
 import { buildViewRemedy, listFindings } from '../health/findings.ts';
 import { Problems, RemedyLink } from '../health/problems.tsx';
 import { findPart, PARTS } from './parts.ts';

@@ -1,7 +1,7 @@
 import type { HealthReport } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import { Await } from '../../parts/states.tsx';
+import { Await } from '../../components/states.tsx';
 import { listFindings } from '../health/findings.ts';
 import { describeHealth, Health } from '../health/health.tsx';
 import { Problems } from '../health/problems.tsx';
@@ -11,8 +11,8 @@ import { Certificates } from './certificates.tsx';
 import { Diagram } from './diagram.tsx';
 import { SystemFrame } from './frame.tsx';
 import { Generations } from './generations.tsx';
-import { Keys, Masters, Store, Streams } from './sheets.tsx';
 import { EarlyWarnings, Summary } from './summary.tsx';
+import { Keys, Masters, Store, Streams } from './table-views.tsx';
 import { TaskDetail } from './task.tsx';
 import { Tasks } from './tasks.tsx';
 import type { ViewId } from './views.ts';

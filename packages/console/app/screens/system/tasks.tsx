@@ -1,11 +1,11 @@
 import { formatName } from '@colonnade/value/json';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, useLoad } from '../../api/load.ts';
-import { route } from '../../lib/address.ts';
+import { Chip, Time } from '../../components/controls.tsx';
+import { TableCard } from '../../components/sheet.tsx';
+import { Await } from '../../components/states.tsx';
 import { formatCount } from '../../lib/format.ts';
-import { Chip, Time } from '../../parts/controls.tsx';
-import { TableCard } from '../../parts/sheet.tsx';
-import { Await } from '../../parts/states.tsx';
+import { route } from '../../lib/router.ts';
 import { StatusBadge } from './state.tsx';
 import type { Status } from './tone.ts';
 import { linkToView } from './views.ts';

@@ -1,4 +1,4 @@
-import { linkTo } from '../../lib/address.ts';
+import { linkTo } from '../../lib/router.ts';
 
 /** The views of the System screen. */
 export const SYSTEM_VIEWS = {

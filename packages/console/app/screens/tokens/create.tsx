@@ -4,15 +4,15 @@ import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { type ApiResponse, callApi, withReason } from '../../api/client.ts';
 import { refresh, useLoad } from '../../api/load.ts';
-import { readCollections } from '../../api/rights.ts';
+import { readCollections } from '../../api/permissions.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Button } from '../../components/controls.tsx';
+import { CopyButton } from '../../components/copy.tsx';
+import { CheckboxGroup, TextField } from '../../components/form-fields.tsx';
+import { Details, Modal, Notice } from '../../components/modal.tsx';
 import { DAY_MS, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { formatRoles } from '../../lib/roles.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Button } from '../../parts/controls.tsx';
-import { CopyButton } from '../../parts/copy.tsx';
-import { CheckboxGroup, TextField } from '../../parts/labelled.tsx';
-import { Details, Modal, Notice } from '../../parts/modal.tsx';
 import {
   findScopeProblem,
   NEW_SCOPE,

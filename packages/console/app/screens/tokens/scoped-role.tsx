@@ -1,8 +1,8 @@
 import type { ScopedRole, TgtType } from '@colonnade/contracts';
 import { formatName } from '@colonnade/value/json';
+import { Button } from '../../components/controls.tsx';
+import { CheckboxGroup, SelectField, TextField } from '../../components/form-fields.tsx';
 import { TARGET_LABELS } from '../../lib/scopes.ts';
-import { Button } from '../../parts/controls.tsx';
-import { CheckboxGroup, SelectField, TextField } from '../../parts/labelled.tsx';
 
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
 const TARGETS = Object.entries(TARGET_LABELS) as [TgtType, string][];

@@ -1,13 +1,13 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem, user, withReason } from '../../api/client.ts';
-import { hasGlobalPermission } from '../../api/rights.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
+import { ConfirmForm } from '../../components/confirm.tsx';
+import { Button } from '../../components/controls.tsx';
+import { Details, Modal, Notice } from '../../components/modal.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { formatDateTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
-import { ConfirmForm } from '../../parts/confirm.tsx';
-import { Button } from '../../parts/controls.tsx';
-import { Details, Modal, Notice } from '../../parts/modal.tsx';
-import { showToast } from '../../parts/toast.tsx';
 
 export type Token = ListItem<'GET /tokens'>;
 

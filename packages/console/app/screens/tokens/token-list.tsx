@@ -2,13 +2,13 @@ import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/rights.ts';
-import { route } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
+import { Button, FilterInput } from '../../components/controls.tsx';
+import { List } from '../../components/list.tsx';
+import { Await } from '../../components/states.tsx';
 import { DAY_MS, formatAgo, formatCount, formatShortTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
-import { Button, FilterInput } from '../../parts/controls.tsx';
-import { List } from '../../parts/list.tsx';
-import { Await } from '../../parts/states.tsx';
+import { route } from '../../lib/router.ts';
 import { CreateToken } from './create.tsx';
 import { isInUse, type Token, TokenDialog } from './token-dialog.tsx';
 

@@ -1,6 +1,6 @@
 import { hasPermission } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { AccessDenied, Await } from '../../parts/states.tsx';
+import { AccessDenied, Await } from '../../components/states.tsx';
 
 /** Few users may see tokens, so this screen's code is loaded on demand. */
 export function Tokens() {

@@ -2,7 +2,7 @@ import { BSON } from 'mongodb';
 import { getStateDir, type Installation } from '../../installation.ts';
 import { getConfigDir } from '../../parts.ts';
 import type { FileMap } from '../../text.ts';
-import { buildTuningScript } from './mongodb-fit.ts';
+import { buildTuningScript } from './mongodb-tuning.ts';
 
 const DIR = getConfigDir('mongodb');
 const OP_MSG = 2013;

@@ -11,8 +11,8 @@ import { buildPrometheusRule } from './monitoring.ts';
 import { buildBackupRbac, buildProvisionJob, buildProvisionManifests } from './provision.ts';
 import { renderReviewSummary } from './review.ts';
 import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
-import { requireSameServerLayout } from './same-servers.ts';
 import { buildOperatorSecretData, buildPartSecret, buildSecret } from './secrets.ts';
+import { requireSameServerLayout } from './server-layout.ts';
 import { buildTlsRotatorGroups } from './tls-rotator.ts';
 import { buildWorkloadManifests } from './workloads.ts';
 

@@ -1,7 +1,7 @@
 // Settings reach the pods inside Secrets, so reviewers get a summary that is safe to commit.
 import { createHmac } from 'node:crypto';
 import path from 'node:path';
-import { HOOKS_DIR_NAME, readTextFiles } from '../../config/own-files.ts';
+import { HOOKS_DIR_NAME, readTextFiles } from '../../config/operator-files.ts';
 import { listMasterIds } from '../../config/redis.ts';
 import type { Installation } from '../../installation.ts';
 import { SERVICES } from '../../parts.ts';

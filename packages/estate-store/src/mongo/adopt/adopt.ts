@@ -6,16 +6,16 @@ import { CHANGE_TICKS_KEPT } from '../../rules/clock.ts';
 import { assertNoClosedKids, getKid } from '../../rules/key-use.ts';
 import { openConnection } from '../connection.ts';
 import { fromPillar, type PillarDocument, type VersionDocument } from '../documents.ts';
-import { createTransaction } from '../make-tick.ts';
 import { migrate } from '../migrate.ts';
 import { createRows } from '../rows.ts';
 import { packStoredValue } from '../stored-value.ts';
+import { createTransaction } from '../tick-transaction.ts';
 import type { TransactionGroup } from '../transaction.ts';
 import { createWriteQueue, type WriteQueue } from '../write-queue.ts';
 import { type ForeignDocument, formatDocumentId } from './fields.ts';
-import { validateDocument } from './judge.ts';
-import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './place.ts';
 import { type AdoptionPlan, buildAdoptionPlan, hashRecord, serializeRecord } from './plan.ts';
+import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './source.ts';
+import { validateDocument } from './validate-document.ts';
 
 export type AdoptionReport = { adopted: number; leftOut: number };
 

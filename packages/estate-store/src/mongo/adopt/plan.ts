@@ -4,10 +4,10 @@ import { ObjectId } from 'mongodb';
 import type { PillarRecord } from '../../records/pillars.ts';
 import { getKid } from '../../rules/key-use.ts';
 import { type Connection, openConnection } from '../connection.ts';
+import { createEstateComparer, type MissingTargets } from './compare-with-estate.ts';
 import { shortHash } from './fields.ts';
-import { type AdoptionProblem, type DocumentValidation, validateDocument } from './judge.ts';
-import { createEstateComparer, type MissingTargets } from './neighbours.ts';
-import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './place.ts';
+import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './source.ts';
+import { type AdoptionProblem, type DocumentValidation, validateDocument } from './validate-document.ts';
 
 export type AdoptionPlan = {
   /** True if the documents themselves become pillars, false if they are copied. */

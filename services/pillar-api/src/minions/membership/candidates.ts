@@ -5,7 +5,7 @@ import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
-import { getRuleSet } from './ruling.ts';
+import { getRuleSet } from './rule-set.ts';
 
 type Store = Pick<Estate['store'], 'listMinions' | 'pickMinions' | 'pickInventories'>;
 

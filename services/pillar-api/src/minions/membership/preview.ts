@@ -2,8 +2,8 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { previewWithWarnings } from '../../estate/foretell.ts';
 import { filterByKind } from '../../estate/pipeline-types.ts';
+import { previewWithWarnings } from '../../estate/preview-warnings.ts';
 import { formatMinionKey } from '../reach.ts';
 import { REGISTRAR } from '../register-minion.ts';
 import { warnIfUnplaced } from '../unplaced.ts';

@@ -4,8 +4,8 @@ import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
 import { type CollectionRecordsById, findChangedMinions, readAffectedMinions } from './candidates.ts';
-import { getRuleSet } from './ruling.ts';
-import { changesMemberships, matchRules, reconcileMemberships } from './settle.ts';
+import { changesMemberships, matchRules, reconcileMemberships } from './reconcile.ts';
+import { getRuleSet } from './rule-set.ts';
 
 /** Long enough for writes that began under the previous rules to finish. */
 const SECOND_PASS_MS = 60_000;

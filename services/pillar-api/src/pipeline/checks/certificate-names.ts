@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { readEstateDiff } from '../../effects/read-change.ts';
+import { readEstateDiff } from '../../effects/estate-diff.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { filterByKind } from '../../estate/pipeline-types.ts';
-import { type CertificateClaim, findTakenNames } from '../../generated/protected-names.ts';
-import { listCertificateRecipes } from '../../generated/slots.ts';
+import { type CertificateClaim, findTakenNames } from '../../generated-values/protected-names.ts';
+import { listCertificateRecipes } from '../../generated-values/slots.ts';
 import { movesMinions } from '../records.ts';
 import type { ChangeCheck } from './check.ts';
 import { findRecipeGains } from './recipes.ts';

@@ -10,9 +10,9 @@ import {
   filterByKind,
 } from '../../estate/pipeline-types.ts';
 import type { Kms } from '../../kms/kms.ts';
-import type { SchemaEngine } from '../../schemas/schemas.ts';
+import type { SchemaEngine } from '../../schemas/schema-engine.ts';
 
-/** One entry of list.ts. It applies at every door, unless doors.ts makes an exception. */
+/** One entry of all-checks.ts. It applies at every door, unless entry-points.ts makes an exception. */
 export type ChangeCheck = {
   name: string;
   /** The manual's name for the problem that the check finds. */

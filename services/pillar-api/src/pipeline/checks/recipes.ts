@@ -14,16 +14,16 @@ import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/e
 import { BASE_ENV } from '@colonnade/merge';
 import { stringifyCanonical } from '@colonnade/value';
 import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
+import { findReach, streamAffectedMinions } from '../../effects/affected-minions.ts';
 import { mapBeforeAfter } from '../../effects/compare.ts';
-import { findReach, streamAffectedMinions } from '../../effects/members.ts';
-import type { MinionMemberships } from '../../effects/mutated.ts';
-import { batchKeys } from '../../effects/pieces.ts';
-import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/read-change.ts';
+import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/estate-diff.ts';
+import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
+import type { MinionMemberships } from '../../effects/simulate-mutations.ts';
 import { type ChangeProblem, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
-import { listPerMinionRecipes, type RecipeSource } from '../../generated/slots.ts';
+import { listPerMinionRecipes, type RecipeSource } from '../../generated-values/slots.ts';
 import { formatMinionKey } from '../../minions/reach.ts';
-import { resolveRecipeForScope } from '../../secrets/outlines/made.ts';
+import { resolveRecipeForScope } from '../../secrets/outlines/generated-state.ts';
 import { movesMinions } from '../records.ts';
 import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisibleNames } from './check.ts';
 

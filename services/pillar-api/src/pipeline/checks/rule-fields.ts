@@ -6,7 +6,7 @@ import {
 } from '@colonnade/contracts';
 import { parseValue, stringifyCanonical, type Value } from '@colonnade/value';
 import { filterByKind } from '../../estate/pipeline-types.ts';
-import { findRuleWarnings } from '../../minions/membership/doubts.ts';
+import { findRuleWarnings } from '../../minions/membership/rule-warnings.ts';
 import type { ChangeCheck } from './check.ts';
 
 /** Changing a rule reads every inventory anyway, so this check may too. */

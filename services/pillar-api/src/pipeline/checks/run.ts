@@ -1,8 +1,8 @@
 import type { MergeWarning } from '@colonnade/contracts';
 import type { ChangeOutcome, ChangeProblem } from '../../estate/pipeline-types.ts';
-import { type CheckVerdicts, getVerdicts } from '../doors.ts';
+import { type CheckVerdicts, getVerdicts } from '../entry-points.ts';
+import { CHANGE_CHECKS } from './all-checks.ts';
 import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
-import { CHANGE_CHECKS } from './list.ts';
 
 export type CheckResults = Pick<ChangeOutcome, 'faults' | 'warnings'>;
 

@@ -10,7 +10,7 @@ import {
   usesNewerOperators,
 } from '@colonnade/contracts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
-import { requireUpgraded } from '../../estate/upgraded.ts';
+import { requireUpgraded } from '../../estate/upgrade-checks.ts';
 import { parseRule } from '../../minions/membership/rule.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 

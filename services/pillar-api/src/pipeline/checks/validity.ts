@@ -2,7 +2,7 @@ import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contra
 import { looksLikeDefinition } from '@colonnade/policies';
 import { type EntryPoint, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
 import { checkPolicyDefinition } from '../../policies/check-definition.ts';
-import { ENTRY_POINTS, isCheckEnforced } from '../doors.ts';
+import { ENTRY_POINTS, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 import { checkGrainReferences } from './grains.ts';
 import { checkPillarRecipeLimit } from './recipes.ts';

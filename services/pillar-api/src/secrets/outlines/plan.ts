@@ -13,7 +13,7 @@ import {
   listSealedFields,
   mapMarkers,
 } from '@colonnade/value/outline';
-import { isDifferentCertificate, retireGeneratedValue } from './made.ts';
+import { isDifferentCertificate, retireGeneratedValue } from './generated-state.ts';
 
 /** The work that crypto-kms must do to write an outline. Planning it does not involve crypto-kms. */
 export type OutlinePlan = {

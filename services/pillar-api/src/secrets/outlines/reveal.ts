@@ -16,7 +16,7 @@ import {
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { Kms } from '../../kms/kms.ts';
-import { fetchSecretTypes } from '../types.ts';
+import { fetchSecretTypes } from '../secret-types.ts';
 
 /**
  * Returns a field of an outline with its secrets decrypted, along with their IDs. References remain markers. A field

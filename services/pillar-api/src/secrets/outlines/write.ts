@@ -21,7 +21,7 @@ import type { Principal } from '../../auth/authenticate.ts';
 import { requirePermissionOn } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { checkPlainValue } from '../pillar-value.ts';
-import { fillGeneratedValues, resolveRecipeForScope } from './made.ts';
+import { fillGeneratedValues, resolveRecipeForScope } from './generated-state.ts';
 import { checkStoredSize, type OutlinePlan, planOutline } from './plan.ts';
 
 type StoredValue = { value: Value; isSecret: boolean };

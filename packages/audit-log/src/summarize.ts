@@ -1,0 +1,184 @@
+import { unescape as unescapePath } from 'node:querystring';
+import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
+import {
+  AUDIT_AUTHOR,
+  AUDIT_CAUSE,
+  AUDIT_CLUSTER,
+  AUDIT_COMMIT,
+  AUDIT_DRY_RUN,
+  AUDIT_EMERGENCY,
+  AUDIT_ENVIRONMENT,
+  AUDIT_MINION,
+  AUDIT_MOVE,
+  AUDIT_PROPOSAL,
+  AUDIT_REASON,
+  AUDIT_REPOSITORY,
+  AUDIT_RESTORED,
+  AUDIT_RESULT,
+  AUDIT_REVEALED_CLOCK,
+  AUDIT_REVEALED_FIELDS,
+  AUDIT_SUMMARY,
+  AUDIT_UNCHANGED,
+  type AuditEntry,
+  clipText,
+  LIMITS,
+} from '@colonnade/contracts';
+import type { ParsedEvent } from './parse-message.ts';
+
+const COMMIT_CHARS = 12;
+const FINAL_STAGES: ReadonlySet<string> = new Set(['ResponseComplete', 'Panic']);
+const WRITE_VERBS: ReadonlySet<string> = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
+const REVEAL_RESOURCES: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal']);
+
+/** Whether this is the final event for its request. Searches return only final events. */
+export function isFinalEvent({ stage }: ParsedEvent): boolean {
+  return FINAL_STAGES.has(stage);
+}
+
+/**
+ * Whether the event is irrelevant to searches for notable requests or reveals. The writer calls this too, so it must
+ * never throw.
+ */
+export function isRoutineEvent(event: ParsedEvent): boolean {
+  return (
+    !isFinalEvent(event) || (classifyEvent(event) === 'read' && !REVEAL_RESOURCES.has(getResource(event)))
+  );
+}
+
+/** Whether a search with this filter can ignore all routine events. */
+export function canSkipRoutineEvents(kind: string | undefined, resource: string | undefined): boolean {
+  return (kind ?? 'read') !== 'read' || REVEAL_RESOURCES.has(resource ?? '');
+}
+
+/** Summarizes an event. Records also come from Kubernetes, so no field is assumed to have the right type. */
+export function summarizeEvent(event: ParsedEvent): AuditEntry {
+  const { objectRef: object } = event;
+  // The ID of a newly created object appears only in the response's location.
+  const createdId = unescapePath(
+    getStringField(event.annotations, 'colonnade/location').split('/').at(-1) ?? '',
+  );
+  return {
+    audit_id: getStringField(event, 'auditID'),
+    at: getStringField(event, 'stageTimestamp'),
+    user: getStringField(event.user, 'username'),
+    source_ip: getStringField(event.sourceIPs, '0'),
+    verb: getStringField(event, 'verb'),
+    uri: getStringField(event, 'requestURI'),
+    resource: getResource(event),
+    namespace: getStringField(object, 'namespace'),
+    name: getStringField(object, 'name') || createdId,
+    uid: getStringField(object, 'uid') || createdId,
+    status: getStatusCode(event),
+    reason: getStringField(event.responseStatus, 'reason'),
+    kind: classifyEvent(event),
+  };
+}
+
+/** Names the Kubernetes cluster that sent the event, if one did. */
+export function getEventOrigin({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
+  const cluster = getStringField(annotations, AUDIT_CLUSTER);
+  return cluster === '' ? {} : { cluster };
+}
+
+export function isUnchanged({ annotations }: ParsedEvent): boolean {
+  return getStringField(annotations, AUDIT_UNCHANGED) === 'true';
+}
+
+/** Returns the annotations that say what a write did and why. */
+export function getEventNotes({ annotations }: ParsedEvent): AuditEntry['notes'] {
+  const [repository, commit] = [
+    getStringField(annotations, AUDIT_REPOSITORY),
+    getStringField(annotations, AUDIT_COMMIT),
+  ];
+  const summaryParts = [
+    repository && `repository: ${repository}`,
+    commit && `commit: ${commit.slice(0, COMMIT_CHARS)}`,
+    getStringField(annotations, AUDIT_SUMMARY),
+  ];
+  return {
+    summary: summaryParts.filter(Boolean).join(', '),
+    reason: getStringField(annotations, AUDIT_REASON),
+    minion: getStringField(annotations, AUDIT_MINION),
+  };
+}
+
+/** Returns the outcome of a change, along with the other details in its record. */
+export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
+  const { annotations } = event;
+  const [proposal, author] = [
+    getStringField(annotations, AUDIT_PROPOSAL),
+    getStringField(annotations, AUDIT_AUTHOR),
+  ];
+  // Records from before 0.4.0 have no result, but the status still tells a proposal from a write.
+  const result =
+    getStringField(annotations, AUDIT_RESULT) || (proposal && getStatusCode(event) === 202 ? 'proposed' : '');
+  return { ...(result !== '' && { outcome: { result, proposal, author } }), facts: getEventFacts(event) };
+}
+
+function getEventFacts({ annotations }: ParsedEvent): AuditEntry['facts'] {
+  const [environment, cause] = [
+    getStringField(annotations, AUDIT_ENVIRONMENT),
+    getStringField(annotations, AUDIT_CAUSE),
+  ];
+  const getLocation = ({ pillarenv, name }: Record<'pillarenv' | 'name', string>) => ({
+    pillarenv: getStringField(annotations, pillarenv),
+    name: getStringField(annotations, name),
+  });
+  const move = { from: getLocation(AUDIT_MOVE.from), to: getLocation(AUDIT_MOVE.to) };
+  return {
+    ...(environment !== '' && { environment }),
+    ...(move.to.name !== '' && { move }),
+    ...(getStringField(annotations, AUDIT_RESTORED) === 'true' && { is_restore: true }),
+    ...(getStringField(annotations, AUDIT_EMERGENCY) === 'true' && { is_emergency: true }),
+    ...(cause !== '' && { cause }),
+  };
+}
+
+/** Returns the environments that a merge's record names. The list is not shortened further, because each one counts. */
+export function getEventPillarenv({ annotations }: ParsedEvent): string {
+  const pillarenv = getField(annotations, 'colonnade/pillarenv');
+  return typeof pillarenv === 'string' ? clipText(pillarenv, MAX_PILLARENV_CHARS) : '';
+}
+
+/** Returns the version and fields that a reveal showed, if its record has them. */
+export function getRevealDetails({ annotations }: ParsedEvent): {
+  revealed?: { clock: number; fields?: string[] };
+} {
+  const clock = Number(getStringField(annotations, AUDIT_REVEALED_CLOCK));
+  if (!Number.isSafeInteger(clock) || clock < 1) return {};
+  const fields = getField(annotations, AUDIT_REVEALED_FIELDS);
+  return { revealed: typeof fields === 'string' ? { clock, fields: fields.split(' ') } : { clock } };
+}
+
+function classifyEvent(event: ParsedEvent): AuditEntry['kind'] {
+  const status = getStatusCode(event);
+  const isWrite = WRITE_VERBS.has(getStringField(event, 'verb'));
+  if (status === 401 || status === 403) return 'refused';
+  if (status >= 500 || (status >= 400 && isWrite)) return 'failed';
+  // A call between services over the bus is part of a request that has its own record.
+  if (!getStringField(event, 'requestURI').startsWith('/')) return 'read';
+  if (REVEAL_RESOURCES.has(getResource(event))) return 'reveal';
+  return isWrite && !getStringField(event.annotations, AUDIT_DRY_RUN) ? 'change' : 'read';
+}
+
+function getStatusCode({ responseStatus }: ParsedEvent): number {
+  const rawCode = getField(responseStatus, 'code');
+  // `Number` throws for some objects.
+  const code = typeof rawCode === 'object' ? 0 : Number(rawCode);
+  return Number.isSafeInteger(code) && code > 0 ? code : 0;
+}
+
+function getResource({ objectRef }: ParsedEvent): string {
+  const resource = getStringField(objectRef, 'resource');
+  const subresource = getStringField(objectRef, 'subresource');
+  return resource && subresource ? `${resource}/${subresource}` : resource || subresource;
+}
+
+function getField(object: unknown, key: string): unknown {
+  return (object as Record<string, unknown> | null | undefined)?.[key];
+}
+
+function getStringField(object: unknown, key: string): string {
+  const text = getField(object, key);
+  return typeof text === 'string' ? clipText(text, LIMITS.auditSearchChars) : '';
+}

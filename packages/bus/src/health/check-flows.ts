@@ -1,0 +1,182 @@
+import {
+  AUDIT_STREAM,
+  demoteToWarning,
+  FLOWS,
+  type FlowDefinition,
+  type FlowRule,
+  type FlowState,
+  formatQuantity,
+  HEALTH_CHECKS,
+  type HealthFinding,
+  type PartName,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { ConsumerLag, StreamStatus } from '../inspect.ts';
+import { getReaderPart } from './check-streams.ts';
+
+/** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
+type ObservedFlow = FlowState & { service?: string; host?: string };
+
+/** Dates a reader's oldest unhandled message. */
+export type ReaderBacklog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
+
+const DEFINITIONS: Readonly<Record<string, FlowDefinition>> = FLOWS;
+const MAX_LISTED_NAMES = 5;
+
+/** Judges the flows that the processes report, and the backlogs of the streams' readers. */
+export function checkFlows(
+  vitals: readonly Pick<Vitals, 'service' | 'host' | 'flows'>[],
+  backlogs: readonly ReaderBacklog[] = [],
+): HealthFinding[] {
+  const reportedFlows = vitals.flatMap(({ service, host, flows = [] }) =>
+    flows.map((flow): ObservedFlow => ({ ...flow, service, host })),
+  );
+  const readerFlows = backlogs.flatMap(({ stream, name, ageMs }): ObservedFlow[] => {
+    const about = `${stream}/${name}`;
+    // The copy of the audit log is a file too.
+    const backend = stream === AUDIT_STREAM && (name === 'copy' ? 'file' : name);
+    const failingFlow = reportedFlows.find(
+      (flow) =>
+        flow.failures && (flow.about === about || (flow.name === 'audit_backend' && flow.about === backend)),
+    );
+    // The reader's failures only explain the wait here. They are judged with the process that reported them.
+    const failures = failingFlow?.failures && { ...failingFlow.failures, count: 0 };
+    return [{ name: 'reader', about, waiting_ms: ageMs, ...(failures && { failures }) }];
+  });
+  return checkFlowStates([...reportedFlows, ...readerFlows]);
+}
+
+/** Applies the three rules. Processes that have the same problem share one finding. */
+export function checkFlowStates(states: readonly ObservedFlow[]): HealthFinding[] {
+  const groups = Map.groupBy(states, (flow) =>
+    // A flow whose wording names no subject gets one finding for each service instead.
+    getFlowDefinition(flow.name).label.includes('@')
+      ? `${flow.name} ${flow.about}`
+      : `${flow.name} ${flow.service}`,
+  );
+  return [...groups].flatMap(([about, group]) =>
+    [checkFailing, checkWaiting, checkDropping].flatMap((rule) => rule(about, group)),
+  );
+}
+
+function checkFailing(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
+  const { failures: minFailures, spanMs } = HEALTH_CHECKS.failing.limits;
+  const failing = group.filter(
+    ({ failures }) => failures && failures.count >= minFailures && failures.span_ms >= spanMs,
+  );
+  return buildFindings('failing', about, failing, ' keep failing', describeLastError(failing));
+}
+
+function checkWaiting(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
+  const waiting = group.filter(
+    ({ name, waiting_ms = 0 }) =>
+      waiting_ms > (getFlowDefinition(name).waitMs ?? HEALTH_CHECKS.waiting.limits.ageMs),
+  );
+  const minutes = Math.floor(Math.max(...waiting.map(({ waiting_ms = 0 }) => waiting_ms)) / 60_000);
+  const age =
+    minutes < 120 ? formatQuantity(minutes, 'minute') : formatQuantity(Math.floor(minutes / 60), 'hour');
+  const findings = buildFindings(
+    'waiting',
+    about,
+    waiting,
+    ` have waited for ${age}`,
+    describeLastError(waiting),
+  );
+  const [first] = waiting;
+  // A slow hook may still succeed. It becomes a problem once it is killed, or its reader falls behind.
+  if (first?.name === 'hook') return findings.map(demoteToWarning);
+  // A reader's backlog has its own alert.
+  return findings.map((finding) =>
+    first?.name === 'reader' ? { ...finding, check: 'reader', about: first.about } : finding,
+  );
+}
+
+function checkDropping(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
+  const dropping = group.filter(({ drops }) => drops !== undefined);
+  const [first] = dropping;
+  if (first === undefined) return [];
+  const total = dropping.reduce((sum, { drops }) => sum + (drops?.count ?? 0), 0);
+  const outcome = `: ${formatQuantity(total, getFlowDefinition(first.name).item)} dropped`;
+  return buildFindings('dropping', about, dropping, outcome, `Last cause: ${first.drops?.cause}.`);
+}
+
+/** @param outcome completes the title */
+function buildFindings(
+  rule: FlowRule,
+  about: string,
+  flows: readonly ObservedFlow[],
+  outcome: string,
+  reason: string,
+): HealthFinding[] {
+  const [first] = flows;
+  if (first === undefined) return [];
+  const { label, advice, remedies, urgent } = getFlowDefinition(first.name);
+  const remedy = remedies?.find(([cause]) => cause.test(reason))?.[1];
+  const fillInSubject = (text: string) => text.replaceAll('@', () => first.about);
+  const subjects = label.includes('@') ? '' : formatNames(flows.map((flow) => flow.about));
+  const hosts = formatNames(flows.map(({ host }) => host));
+  const services = formatNames(flows.map(({ service }) => service));
+  const source = hosts && `Reported by ${services} on ${hosts}${subjects && ` for ${subjects}`}.`;
+  const problem = {
+    urgency: urgent?.includes(rule) ? 'now' : 'soon',
+    title: fillInSubject(label) + outcome,
+    detail: [reason, source, fillInSubject(advice), remedy].filter(Boolean).join(' '),
+  } as const;
+  return [{ check: rule, part: findResponsiblePart(first), about, problem }];
+}
+
+function findResponsiblePart({ name, about, service }: ObservedFlow): PartName | undefined {
+  if (name === 'reader') return getReaderPart(about);
+  if (name === 'audit_backend') return getReaderPart(`${AUDIT_STREAM}/${about}`);
+  const { part, label } = getFlowDefinition(name);
+  return part ?? (label.includes('@') ? undefined : (service as PartName));
+}
+
+function describeLastError(flows: readonly ObservedFlow[]): string {
+  const error = flows.find(({ failures }) => failures)?.failures?.error;
+  return error === undefined ? '' : `Last error: ${error.replace(/\.$/u, '')}.`;
+}
+
+function formatNames(names: readonly (string | undefined)[]): string {
+  const uniqueNames = [...new Set(names.filter(Boolean))].sort();
+  return (
+    uniqueNames.slice(0, MAX_LISTED_NAMES).join(', ') +
+    (uniqueNames.length > MAX_LISTED_NAMES ? ` and ${uniqueNames.length - MAX_LISTED_NAMES} more` : '')
+  );
+}
+
+/** A later release may report a flow that this one does not know, and it still counts. */
+function getFlowDefinition(name: string): FlowDefinition {
+  return (
+    DEFINITIONS[name] ?? {
+      label: `Items of the flow ${name}`,
+      item: 'item',
+      advice: 'The log has the details.',
+    }
+  );
+}
+
+type Stream = Pick<
+  StreamStatus,
+  'name' | 'messages' | 'firstSeq' | 'firstAtMs' | 'lastSeq' | 'lastAtMs' | 'seenAtMs'
+>;
+
+/**
+ * Dates each reader's backlog from outside, because a stuck reader may say nothing. AUDIT keeps only unhandled records,
+ * so its first message dates the slowest reader's backlog. Otherwise the last message gives a lower bound.
+ */
+export function computeBacklogAges(
+  streams: readonly Stream[],
+  readers: readonly ConsumerLag[],
+): ReaderBacklog[] {
+  return readers.flatMap(
+    ({ stream: streamName, name, pending, unacknowledged, handledSeq, readers: pulls }) => {
+      const stream = streams.find((candidate) => candidate.name === streamName);
+      if (stream === undefined || stream.messages === 0 || pending + unacknowledged === 0) return [];
+      // A reader that is absent has its own finding.
+      if (handledSeq >= stream.lastSeq || pulls + unacknowledged === 0) return [];
+      const storedAtMs = handledSeq < stream.firstSeq ? stream.firstAtMs : stream.lastAtMs;
+      return { stream: streamName, name, ageMs: stream.seenAtMs - storedAtMs };
+    },
+  );
+}

@@ -1,0 +1,100 @@
+import { formatName } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
+import { formatDateTime, formatNumber, formatShortTime } from '../lib/format.ts';
+import { focusOn } from '../lib/keyboard.ts';
+import type { PolicyDefinition } from '../lib/policies.ts';
+import { linkTo, route, setQuery } from '../lib/router.ts';
+import { describeScope } from '../lib/scopes.ts';
+
+type ButtonProps = {
+  class?: string;
+  label?: string;
+  disabled?: boolean;
+  onClick: () => void;
+  children: ComponentChildren;
+};
+
+export function Button({ label, onClick, ...rest }: ButtonProps) {
+  return <button type="button" aria-label={label} title={label} onClick={() => onClick()} {...rest} />;
+}
+
+/** A filter input bound to `q` in the URL. Enter or the down arrow moves the focus to the list. */
+export function FilterInput({ label, isDisabled }: { label: string; isDisabled?: boolean }) {
+  return (
+    <input
+      type="search"
+      disabled={isDisabled}
+      aria-label={label}
+      placeholder={label}
+      autocomplete="off"
+      spellcheck={false}
+      value={route.value.query.q ?? ''}
+      onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
+      onKeyDown={(event) => {
+        if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
+        event.preventDefault();
+        focusOn('.list.primary');
+      }}
+    />
+  );
+}
+
+/** One of several views, selected by `show` in the URL. The default view has no ID. */
+export function Chip({ id, label, count }: { id?: string; label: string; count?: number }) {
+  return (
+    <button
+      type="button"
+      class="chip"
+      aria-pressed={route.value.query.show === id}
+      onClick={() => setQuery({ show: id })}
+    >
+      {label} {count !== undefined && <em>{formatNumber(count)}</em>}
+    </button>
+  );
+}
+
+/** Formatting is slow, so the tooltip is built only on hover. */
+function setExactTimeTooltip({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
+  currentTarget.title = formatDateTime(currentTarget.dateTime);
+}
+
+export function Time({ at, format = formatShortTime }: { at: string; format?: (time: string) => string }) {
+  return (
+    <time dateTime={at} onPointerMove={setExactTimeTooltip}>
+      {format(at)}
+    </time>
+  );
+}
+
+/** Shows a pillar's name. Rules, directives and techniques are labeled with their kind. */
+export function KeyName({ name, definition }: { name: string; definition: PolicyDefinition | undefined }) {
+  if (definition === undefined) return formatName(name);
+  return (
+    <>
+      <small class="kind">{definition.kind}</small> {definition.id}
+    </>
+  );
+}
+
+export function ScopeLink({ pillarenv }: { pillarenv: string }) {
+  const { name, link } = describeScope(pillarenv);
+  return link === undefined ? <span>{name}</span> : <a href={link}>{name}</a>;
+}
+
+export function CollectionLinks({ ids }: { ids: readonly string[] }) {
+  return ids.map((id, index) => (
+    <span key={id}>
+      {index > 0 && ', '}
+      <a href={linkTo(['collections', id])}>{id}</a>
+    </span>
+  ));
+}
+
+/** A button that offers to show updates. It floats, so that nothing shifts under the pointer. */
+export function UpdatesButton({ text, onShow }: { text: string | false; onShow: () => void }) {
+  return (
+    <div class="news" role="status">
+      {text && <Button onClick={onShow}>{text}</Button>}
+    </div>
+  );
+}

@@ -1,0 +1,74 @@
+import { formatName } from '@colonnade/value/json';
+import { listSealedFields } from '@colonnade/value/outline';
+import { useState } from 'preact/hooks';
+import { type PillarVersionView, restorePillar, toPillarState } from '../api/pillars.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { isWholeSecret, type ValueHolder } from '../lib/values.ts';
+import { ConfirmForm, useSaveLabel } from './confirm.tsx';
+import { showToast } from './toast.tsx';
+import { ValueDiff } from './value-diff.tsx';
+
+export type RestoreRequest = {
+  pid: string;
+  /** The version that the user sees as current. */
+  current: PillarVersionView;
+  /** Undefined if the pillar did not exist. */
+  desired: PillarVersionView | undefined;
+  /** The value that the minion would get without this pillar. */
+  inherited?: ValueHolder;
+};
+
+/**
+ * Whether the API can restore a version. Its value must still be stored, and either both or neither of the two versions
+ * must be a whole secret.
+ */
+export function canRestore(current: PillarVersionView, desired: PillarVersionView): boolean {
+  return (
+    desired.op !== 'delete' &&
+    !desired.purged &&
+    isWholeSecret(desired) === isWholeSecret(current) &&
+    desired.clock !== current.clock
+  );
+}
+
+/** Shows a preview of restoring a version, and restores it on confirmation. */
+export function RestoreForm({
+  request,
+  onClose,
+}: {
+  request: RestoreRequest;
+  onClose: (isSaved?: boolean) => void;
+}) {
+  const [{ pid, current, desired, inherited }] = useState(request);
+  const [from, to] = [toPillarState(current), toPillarState(desired)];
+  const name = formatName(current.name);
+  const scope = describeScope(current.pillarenv).name;
+  const action = useSaveLabel(from === 'deleted' ? undefined : pid);
+  const save = async (reason: string) => {
+    const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
+    const newState = await restorePillar(pillar, from, to, reason);
+    showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
+      restorePillar(pillar, newState, from),
+    );
+    onClose(true);
+  };
+  const title = to === 'deleted' ? `Remove ${name} from ${scope}` : `Put ${name} back for ${scope}`;
+  return (
+    <ConfirmForm title={title} action={action} onConfirm={save} onCancel={onClose}>
+      <ValueDiff
+        before={from === 'deleted' ? inherited : current}
+        after={to === 'deleted' ? inherited : desired}
+      />
+      {restoresOldSecrets(current, desired) && (
+        <p class="alarm">
+          This restores an earlier secret, which may have been exposed or be overdue for rotation.
+        </p>
+      )}
+    </ConfirmForm>
+  );
+}
+
+function restoresOldSecrets(current: PillarVersionView, desired: PillarVersionView | undefined): boolean {
+  const currentIds = new Set(listSealedFields(current.outline ?? null).map(({ id }) => id));
+  return listSealedFields(desired?.outline ?? null).some(({ id }) => !currentIds.has(id));
+}

@@ -1,0 +1,50 @@
+import { formatName } from '@colonnade/value/json';
+import { Button } from '../components/controls.tsx';
+import { Icon } from '../components/icon.tsx';
+import { formatCount } from '../lib/format.ts';
+import { describeScope } from '../lib/scopes.ts';
+import { type Draft, dropDraft, listDrafts, mightContainSecret } from './drafts.ts';
+import { getDraftKey, openEditor } from './task.ts';
+
+/** Shows the number of unsaved drafts on every screen, with a link to each. */
+export function DraftsMenu() {
+  const drafts = listDrafts();
+  if (drafts.length === 0) return null;
+  return (
+    <>
+      <button
+        type="button"
+        class="drafts"
+        popovertarget="drafts"
+        aria-label={formatCount(drafts.length, 'draft')}
+      >
+        {drafts.length} <span>{drafts.length === 1 ? 'draft' : 'drafts'}</span>
+        <Icon name="change" />
+      </button>
+      <ul id="drafts" popover="auto" aria-label="Drafts">
+        {drafts.map((draft) => (
+          <li key={getDraftKey(draft.task)}>
+            <Button class="link" onClick={() => openEditor({ task: draft.task })}>
+              {describeDraft(draft)}
+            </Button>
+            <Button
+              class="bare"
+              label={`Discard ${describeDraft(draft)}`}
+              onClick={() => dropDraft(draft.task)}
+            >
+              <Icon name="close" />
+            </Button>
+            {mightContainSecret(draft) && (
+              <small class="faint">May contain a secret, so it will be lost on reload.</small>
+            )}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+/** Returns a label such as `nginx for shops`. */
+export function describeDraft({ name, pillarenv }: Pick<Draft, 'name' | 'pillarenv'>): string {
+  return `${formatName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
+}

@@ -1,0 +1,97 @@
+import type { ExplainResponse } from '@colonnade/contracts';
+import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value/json';
+import {
+  createMarker,
+  describeFieldPath,
+  getMarkerTag,
+  mapMarkers,
+  parsePath,
+  setField,
+} from '@colonnade/value/outline';
+import { callApi } from '../api/client.ts';
+import { useLoad } from '../api/load.ts';
+import { ValueDiff } from '../components/value-diff.tsx';
+import { getShortHostname, toApiTarget } from '../lib/scopes.ts';
+import { formatFullValue, type ValueHolder } from '../lib/values.ts';
+import type { NewPillarBody, PillarCreation } from './create-pillar.ts';
+import { toDiffSide } from './draft-form.tsx';
+import { MERGE_OPTIONS_PILLAR } from './scope.ts';
+import type { MinionId } from './task.ts';
+
+type ResultPreviewProps = { minion: MinionId; creation: PillarCreation; options: Value | undefined };
+type Key = ExplainResponse['keys'][number];
+
+const DEBOUNCE_MS = 300;
+
+/**
+ * Shows what a minion would get from a new pillar, according to the server's merge.
+ * @param options a new `colonnade_merge`
+ */
+export function ResultPreview({ minion, creation: { pillarenv, name, body }, options }: ResultPreviewProps) {
+  const baseChange = { op: 'set', ...toApiTarget(pillarenv) } as const;
+  const changes = [
+    { ...baseChange, name, ...redactSecrets(body) },
+    ...(options === undefined ? [] : [{ ...baseChange, name: MERGE_OPTIONS_PILLAR, value: options }]),
+  ];
+  const findKey = ({ keys }: ExplainResponse) => keys.find((key) => key.name === name);
+  const current = useLoad((signal) => callApi('GET /explain', { query: minion, signal }), []);
+  const preview = useLoad(
+    async (signal) => {
+      await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
+      return await callApi('POST /explain/preview', { body: { ...minion, changes }, signal });
+    },
+    [stringifyOrdered([redactSecrets(body), options ?? null])],
+  );
+  const error = current.error ?? preview.error;
+  if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
+  const [before, after] = [current.data && findKey(current.data), preview.data && findKey(preview.data)];
+  return (
+    <div class="result" aria-busy={preview.isStale}>
+      <h4>{getShortHostname(minion.minion_id)} would get</h4>
+      {preview.data?.warnings?.map((warning) => (
+        <p class="faint">Warning: {warning}</p>
+      ))}
+      {after && current.data && (
+        <>
+          {after.winner.change === undefined && after.merge === undefined && (
+            <p class="faint">A more specific layer overrides this one.</p>
+          )}
+          {after.fields
+            ?.filter(({ fault }) => fault !== undefined)
+            .map(({ path, fault }) => (
+              <p class="alarm">
+                {describeFieldPath(parsePath(path))} is broken: {fault}.
+              </p>
+            ))}
+          <ValueDiff before={before && toKeyHolder(before)} after={toKeyHolder(after)} />
+          <details>
+            <summary>The whole value</summary>
+            <p class="big mono block">{formatFullValue(toKeyHolder(after))}</p>
+          </details>
+        </>
+      )}
+    </div>
+  );
+}
+
+/** A secret leaves the browser only when it is saved. */
+function redactSecrets(body: NewPillarBody): NewPillarBody {
+  if ('value' in body) return body;
+  const outline = mapMarkers(body.outline, ({ tag, marker }) =>
+    tag === '!secret' ? createMarker(tag, 'x') : marker,
+  );
+  return { ...body, outline };
+}
+
+function toKeyHolder({ fields, value, is_secret, hidden = false }: Key): ValueHolder {
+  if (fields === undefined) return { value, is_secret, hidden };
+  let outline: Value = toOrderedObject([]);
+  // The placeholder for an unsaved secret must differ from the one for the stored secret.
+  for (const { path, value: fieldValue, marker = null } of fields)
+    outline = setField(
+      outline,
+      parsePath(path),
+      getMarkerTag(marker) === '!secret' ? createMarker('!secret', 'x') : fieldValue,
+    );
+  return toDiffSide({ outline, hidden });
+}

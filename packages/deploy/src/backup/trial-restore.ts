@@ -1,0 +1,166 @@
+// Restores a backup on this machine. No hook runs, and nothing leaves the machine.
+
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { verifyLog } from '@colonnade/audit-log';
+import { type Bus, connectBus, createUserNkey } from '@colonnade/bus';
+import {
+  AUDIT_ANCHOR_STREAM,
+  ColonnadeError,
+  decode,
+  getSealedPart,
+  KMS_STATE_STREAM,
+  LIMITS,
+  pillarAad,
+  zAuditAnchor,
+} from '@colonnade/contracts';
+import { findOnPath, startNats } from '@colonnade/embedded/servers';
+import { openSqliteSource } from '@colonnade/estate-store';
+import { openRestoredKeys } from '@colonnade/keyring';
+import { hasFullPackage } from '@colonnade/service-kit/programs';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import type { Installation } from '../installation.ts';
+import { readOutput, startTar } from '../program.ts';
+import { loadRootKeys } from '../root-key/keys.ts';
+import { SILENT_LOGGER } from '../servers/nats.ts';
+import { createTempDir } from '../temp-dir.ts';
+import { getErrorMessage } from '../text.ts';
+import { createDamageError, isDamageError, isSystemError } from './damage.ts';
+import { testRestoreEstate } from './estate.ts';
+import { type BackupManifest, ESTATE_FILE } from './manifest.ts';
+import { verifySignIn } from './sign-in.ts';
+import { loadStream } from './streams.ts';
+
+export type TestRestoreResult = {
+  rows: number;
+  messages: number;
+  decrypted: number;
+  audit_lines: number;
+  sign_in: string;
+};
+
+/** Effectively unlimited, because streams reserve their full size but only use what they contain. */
+const MAX_FILE_BYTES = 2 ** 50;
+const MAX_LISTED_SECRETS = 5;
+
+/**
+ * Restores the estate, streams and audit logs into a temporary folder, and checks that they are intact.
+ * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable`, describing the damage; `unavailable` if
+ * this machine could not finish a check
+ */
+export async function runTestRestore(
+  site: Installation,
+  dir: string,
+  manifest: BackupManifest,
+): Promise<TestRestoreResult> {
+  const { key, oldKey } = loadRootKeys(site);
+  await using workspace = await createTempDir();
+  await using server = await startLocalNats(workspace.dir);
+  const check = <T>(label: string, runCheck: () => Promise<T>) => {
+    site.signal.throwIfAborted();
+    site.print(`checking ${label}`);
+    return runCheck().catch((error) => {
+      site.signal.throwIfAborted();
+      const reason = getErrorMessage(error);
+      if (isDamageError(error)) throw createDamageError(`${dir} failed the check of ${label}: ${reason}`);
+      throw new ColonnadeError('unavailable', `this machine could not check ${label} of ${dir}: ${reason}`);
+    });
+  };
+  const rows = await check('the estate', () => testRestoreEstate(dir, workspace.dir));
+  let messages = 0;
+  for (const name of manifest.streams)
+    messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
+  const decrypt = await check('the keys', async () => {
+    if (!manifest.streams.includes(KMS_STATE_STREAM))
+      throw createDamageError(`the stream ${KMS_STATE_STREAM} is missing`);
+    return await openRestoredKeys(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
+  });
+  const decrypted = await check('the secrets', () =>
+    decryptAllSecrets(path.join(workspace.dir, ESTATE_FILE), decrypt),
+  );
+  let lines = 0;
+  for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
+    lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), workspace.dir));
+  // This check comes last, because the services write to the restored copy.
+  if (hasFullPackage()) await check('the sign-in', () => verifySignIn(site, workspace.dir, server));
+  const signIn = hasFullPackage()
+    ? 'works with the root key alone'
+    : 'not tried: that needs the whole npm package';
+  return { rows, messages, decrypted, audit_lines: lines, sign_in: signIn };
+}
+
+/** The root key is known to be correct, so any keys that it cannot decrypt must be missing or damaged. */
+function rethrowAsDamage(error: unknown): never {
+  const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
+  throw isRefused && !isSystemError(error) ? createDamageError(error.message) : error;
+}
+
+/** Starts a nats-server on the loopback address that accepts only this process and its services. */
+async function startLocalNats(dir: string) {
+  const [binary] = findOnPath('nats-server', process.env);
+  if (binary === undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      'nats-server is not on the PATH of this machine: install the version that the installation runs. See docs/operate/backup.md#test-a-backup',
+    );
+  const { seed, publicKey } = createUserNkey();
+  const configText = `max_payload: ${LIMITS.natsPayloadBytes}
+jetstream { max_file_store: ${MAX_FILE_BYTES} }
+authorization { users: [{ nkey: ${publicKey} }] }\n`;
+  await using stack = new AsyncDisposableStack();
+  const { url: servers } = stack.use(await startNats({ binary, configText, dir, stopSignal: 'SIGKILL' }));
+  const nats = await connect({ servers, authenticator: nkeyAuthenticator(Buffer.from(seed)) });
+  stack.defer(() => nats.close());
+  const bus = stack.use(
+    await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: SILENT_LOGGER }),
+  );
+  const resources = stack.move();
+  return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+}
+
+/** @returns the number of secrets, including their earlier versions */
+export async function decryptAllSecrets(
+  estateFile: string,
+  decrypt: Awaited<ReturnType<typeof openRestoredKeys>>,
+) {
+  await using source = await openSqliteSource(estateFile);
+  const failures = new Set<string>();
+  let count = 0;
+  for (const table of ['pillars', 'versions'] as const) {
+    for await (const rows of source.readRows(table)) {
+      // A purged version has no value.
+      for (const row of rows.filter(({ isSecret, value }) => isSecret && value !== null)) {
+        try {
+          decrypt(pillarAad(row), getSealedPart(row.value));
+          count += 1;
+        } catch (error) {
+          failures.add(`${row.name} (pid ${row.pid}): ${getErrorMessage(error)}`);
+        }
+      }
+    }
+  }
+  if (failures.size === 0) return count;
+  throw createDamageError(
+    `${failures.size} cannot be decrypted: ${[...failures].slice(0, MAX_LISTED_SECRETS).join('; ')}`,
+  );
+}
+
+/**
+ * Reads an archive to the end, and verifies the hash chain if it is an audit log.
+ * @returns the number of log lines
+ */
+async function checkFolder(site: Installation, bus: Bus, archive: string, workDir: string) {
+  const name = path.basename(archive, '.tar.gz');
+  if (!name.startsWith('audit-sink')) return await readOutput(startTar(site, '-tzf', archive)).then(() => 0);
+  const dir = path.join(workDir, name);
+  await mkdir(dir);
+  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', dir));
+  // The second log has no anchors.
+  const entries = name === 'audit-sink' ? await bus.readEntries(AUDIT_ANCHOR_STREAM, 0) : [];
+  const anchors = entries.map(({ payload }) => decode(zAuditAnchor, payload));
+  const { lines, fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
+  if (fault === undefined) return lines;
+  throw createDamageError(
+    `${fault.what} in ${fault.file}, line ${fault.line}${fault.detail ? `: ${fault.detail}` : ''}`,
+  );
+}

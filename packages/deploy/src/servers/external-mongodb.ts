@@ -1,0 +1,215 @@
+// Checks a replica set that the operator runs. `deploy` never creates users there, because managed services often forbid it.
+import { ColonnadeError } from '@colonnade/contracts';
+import {
+  buildApiRole,
+  buildMergerRole,
+  inspectMongo,
+  type MongoInspection,
+  type RoleCommand,
+} from '@colonnade/estate-store';
+import {
+  EXTERNAL_MONGODB_CA_FILE,
+  getExternalMongodbLocation,
+  getExternalUsername,
+  isExternalMongodbPassword,
+  MONGODB_ACCOUNTS,
+  type MongodbAccount,
+} from '../config/external-mongodb.ts';
+import { type DoctorFinding, runCheck } from '../doctor-finding.ts';
+import type { InstalledInstance } from '../hosts/installed.ts';
+import type { Installation } from '../installation.ts';
+import { parseMongoUrl } from '../mongodb-url.ts';
+import { getErrorMessage, shellQuote } from '../text.ts';
+
+const TIMEOUT_MS = 10_000;
+
+/** `commands` are for mongosh. */
+type AccountProblem = { text: string; commands: string[] };
+
+type Warn = (warning: string) => void;
+
+const createRefusal = (reason: string) =>
+  new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
+
+const getDatabaseName = ({ config }: Installation) => parseMongoUrl(String(config.mongodb)).database;
+
+function findUrlOption({ config }: Installation, name: string): string | undefined {
+  const options = [...new URLSearchParams(config.mongodb?.split('?')[1])];
+  return options.find(([key]) => key.toLowerCase() === name)?.[1];
+}
+
+/** Backups and restores touch the same collections as pillar-api, but a restore also deletes from all of them. */
+function buildRole(account: MongodbAccount, database: string): RoleCommand {
+  if (account === 'pillar-merger') return buildMergerRole(database);
+  const role = buildApiRole(database);
+  if (account === 'pillar-api') return role;
+  const actions = ['find', 'insert', 'update', 'remove', 'createCollection', 'createIndex', 'listIndexes'];
+  const resource = { db: database, collection: '' };
+  return { createRole: 'readWrite', privileges: [{ resource, actions }], roles: [] };
+}
+
+/** Returns the commands that create or update an account's role, and then create its user or grant the role. */
+function buildSetupCommands(
+  site: Installation,
+  account: MongodbAccount,
+  inspection?: MongoInspection,
+): string[] {
+  const db = getDatabaseName(site);
+  const { createRole: role, ...permissions } = buildRole(account, db);
+  const formatCommand = (database: string, command: object) =>
+    `db.getSiblingDB(${JSON.stringify(database)}).runCommand(${JSON.stringify(command)})`;
+  if (account !== 'admin' && inspection?.roles.includes(`${db}.${role}`))
+    return [formatCommand(db, { updateRole: role, ...permissions })];
+  const [user, roles] = [getExternalUsername(account), [{ role, db }]];
+  const source = findUrlOption(site, 'authsource') ?? 'admin';
+  return [
+    ...(account === 'admin' ? [] : [formatCommand(db, { createRole: role, ...permissions })]),
+    inspection === undefined
+      ? formatCommand(source, { createUser: user, pwd: 0, roles }).replace(
+          '"pwd":0',
+          '"pwd":passwordPrompt()',
+        )
+      : formatCommand(source, { grantRolesToUser: user, roles }),
+  ];
+}
+
+function inspect(
+  site: Installation,
+  account: MongodbAccount,
+  onWarning?: Warn,
+): Promise<MongoInspection | undefined> {
+  const location = {
+    ...getExternalMongodbLocation(site, account),
+    selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
+    onWarning,
+  };
+  return inspectMongo(location, buildRole(account, location.database)).catch((error) => {
+    const cause = error instanceof Error && error.cause ? ` (${getErrorMessage(error.cause)})` : '';
+    throw new ColonnadeError(
+      error instanceof ColonnadeError ? error.code : 'unavailable',
+      `mongodb: ${getErrorMessage(error)}${cause}. Check the URL, and ${site.secrets.path(EXTERNAL_MONGODB_CA_FILE)} if the replica set has its own CA`,
+    );
+  });
+}
+
+function buildMissingPasswordProblem(site: Installation, account: MongodbAccount): AccountProblem {
+  const text = `put the password of ${getExternalUsername(account)} in ${site.secrets.path(`mongodb-${account}`)}`;
+  return { text, commands: buildSetupCommands(site, account) };
+}
+
+/**
+ * Checks the passwords' files without contacting MongoDB, which only the pods may be able to reach.
+ * @throws ColonnadeError `misconfigured` with the commands that create the users
+ */
+export function requireExternalMongodbPasswords(site: Installation): void {
+  if (site.config.mongodb === undefined) return;
+  const missing = MONGODB_ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
+  assertNoProblems(missing.map((account) => buildMissingPasswordProblem(site, account)));
+}
+
+async function findProblems(
+  site: Installation,
+  account: MongodbAccount,
+  onWarning?: Warn,
+): Promise<AccountProblem[]> {
+  const [user, file] = [getExternalUsername(account), `mongodb-${account}`];
+  const toProblems = (text: string, inspection?: MongoInspection) => [
+    { text, commands: buildSetupCommands(site, account, inspection) },
+  ];
+  if (!site.secrets.has(file)) return [buildMissingPasswordProblem(site, account)];
+  const inspection = await inspect(site, account, onWarning);
+  if (inspection === undefined)
+    return toProblems(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
+  if (inspection.lacks.length === 0) return [];
+  const suffix = inspection.lacks.length > 3 ? ` and ${inspection.lacks.length - 3} more` : '';
+  return toProblems(`${user} lacks ${inspection.lacks.slice(0, 3).join(', ')}${suffix}`, inspection);
+}
+
+const findAllProblems = async (site: Installation, onWarning?: Warn) =>
+  (await Promise.all(MONGODB_ACCOUNTS.map((account) => findProblems(site, account, onWarning)))).flat();
+
+/**
+ * Logs in as each user, and checks its privileges.
+ * @throws ColonnadeError `misconfigured` with the commands that create the missing roles and users; `unavailable`
+ */
+export async function requireExternalMongodbUsers(site: Installation): Promise<void> {
+  if (site.config.mongodb === undefined) return;
+  const tls = findUrlOption(site, 'tls') ?? findUrlOption(site, 'ssl');
+  const isEncrypted = tls === undefined ? site.config.mongodb.startsWith('mongodb+srv:') : tls === 'true';
+  if (!isEncrypted && !site.secrets.has(EXTERNAL_MONGODB_CA_FILE))
+    site.print(
+      `warning: connections to MongoDB are not encrypted. Add tls=true to its URL, or add secrets/${EXTERNAL_MONGODB_CA_FILE}`,
+    );
+  const warnings = new Set<string>();
+  const problems = await findAllProblems(site, (warning) => warnings.add(warning));
+  for (const warning of warnings) site.print(`warning: ${warning}`);
+  assertNoProblems(problems);
+}
+
+function assertNoProblems(problems: readonly AccountProblem[]): void {
+  if (problems.length === 0) return;
+  const commands = problems.flatMap((problem) => problem.commands).join('\n  ');
+  throw createRefusal(
+    `${problems.map(({ text }) => text).join('; ')}\nA provider such as Atlas refuses the commands below, so use its console instead.\nTo set up the missing roles and users, run in mongosh:\n  ${commands}`,
+  );
+}
+
+export async function checkExternalMongodb(site: Installation): Promise<DoctorFinding[]> {
+  if (site.config.mongodb === undefined) return [];
+  const finding = await runCheck('mongodb', async () => {
+    const problems = (await findAllProblems(site)).map(({ text }) => text);
+    if (problems.length === 0) return 'all three users can log in and have their privileges';
+    const printer = site.config.kubernetes
+      ? 'the log of a new provision pod'
+      : '"colonnade deploy apply --dry-run"';
+    throw new Error(`${problems.join('; ')}: ${printer} prints the commands`);
+  });
+  return [finding];
+}
+
+/** @throws ColonnadeError `misconfigured` if another program's data is in the estate's place */
+async function hasEstate(site: Installation): Promise<boolean> {
+  const inspection = await inspect(site, 'admin');
+  if (inspection?.foreignUse !== undefined) throw createRefusal(inspection.foreignUse);
+  return inspection?.hasEstate === true;
+}
+
+/**
+ * Keeps `apply` from pairing the hosts' keys with the wrong data, or regenerating a password that MongoDB still has.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function checkExternalEstate(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+  renewed: readonly string[],
+): Promise<void> {
+  const url = site.config.mongodb;
+  if (url === undefined) return;
+  const password = renewed.find((name) => isExternalMongodbPassword(site, name));
+  if (password !== undefined)
+    throw createRefusal(
+      `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
+    );
+  if (installed.length === 0 && (await hasEstate(site)))
+    throw createRefusal(
+      `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
+    );
+  const isMoved = installed.some(
+    ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${shellQuote(url)}`),
+  );
+  if (isMoved && !(await hasEstate(site)))
+    throw createRefusal(
+      `"mongodb" has changed, and the database ${getDatabaseName(site)} has no estate. To move the data there, restore a backup`,
+    );
+}
+
+/**
+ * A restore can move the hosts' data aside, but it never deletes anything in the operator's database.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function requireEmptyDatabase(site: Installation): Promise<void> {
+  if (site.config.mongodb === undefined || !(await hasEstate(site))) return;
+  throw createRefusal(
+    `the database ${getDatabaseName(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one`,
+  );
+}

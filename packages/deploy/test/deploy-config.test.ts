@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { readDeployConfig } from '../src/deploy-config.ts';
+
+test('names the mistakes in colonnade.yaml that are hard to see', async () => {
+  await using dir = await tempDir('description');
+  const file = path.join(dir.path, 'colonnade.yaml');
+  const read = (text: string) => {
+    writeFileSync(file, text);
+    return readDeployConfig(file);
+  };
+  assert.throws(() => read('hosts: [a]\rexchange: true\r'), /ends with CR alone.*\(line 1\)/u);
+  assert.throws(() => read('hosts: [a]\ninstances:\n\u00a0\u00a0pillar-api: 2\n'), /no-break.*\(line 3\)/u);
+  assert.throws(() => read('hosts: [a]\ninstances:\n  pillar-api:\u00a02\n'), /no-break.*\(line 3\)/u);
+  assert.throws(() => read('hosts:\n  - "a\n\n\nexchange: true\n'), /quote that is not closed.*\(line 2\)/u);
+  for (const COMPATIBILITY of ['0.4', 'legacy']) {
+    const { settings } = read(`hosts: [a]\nsettings: {all: {COMPATIBILITY: ${COMPATIBILITY}}}`);
+    assert.deepEqual(settings, { all: { COMPATIBILITY } });
+  }
+  assert.deepEqual(read('# one\rhost\nhosts: [a]\n').hosts, ['a']);
+});

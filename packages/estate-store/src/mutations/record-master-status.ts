@@ -1,0 +1,96 @@
+import type { KeyPage, MasterStatus } from '@colonnade/contracts';
+import type { Clock } from '../records/bookkeeping.ts';
+import { type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
+import { masterReportKey } from '../records/minion-states.ts';
+import type { RowStore } from '../records/rows.ts';
+import { applyKeyReport } from '../rules/minion-keys.ts';
+import { buildInitialMinionState } from '../rules/minion-state.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { recordRefusedMinionKeys } from './record-refused-minions.ts';
+
+type Status = Omit<MasterStatus, 'at_ms'>;
+type TimeContext = { clock: Clock; nowMs: number };
+
+export type MasterStatusEvidence = {
+  status?: Status;
+  /** Marks a master's hosts as silent, or forgets them, if their last report is older than these times. */
+  silence?: { master: string; silentBeforeMs: number; forgetBeforeMs: number };
+};
+
+const MAX_HOSTS = 32;
+
+/** Stores what the hosts of a master report, or that they have stopped. */
+export async function recordMasterStatus(
+  rows: RowStore,
+  evidence: MasterStatusEvidence & TimeContext,
+): Promise<void> {
+  const { status, silence, nowMs } = evidence;
+  if (silence !== undefined)
+    await updateHosts(rows, silence.master, evidence, ({ hosts, lockout }) => ({
+      lockout,
+      hosts: hosts
+        .filter(({ atMs }) => atMs >= silence.forgetBeforeMs)
+        .map((report) => (report.atMs < silence.silentBeforeMs ? { ...report, isSilent: true } : report)),
+    }));
+  if (status === undefined) return;
+  const hosts = await updateHosts(rows, status.master, evidence, (before) =>
+    applyStatus(before, status, nowMs),
+  );
+  if (status.keys === undefined || status.lockout !== undefined) return;
+  await recordKeys(rows, status.keys, { ...status, hosts }, evidence);
+  await recordRefusedMinionKeys(rows, status.keys, status, evidence.clock);
+}
+
+/** @returns the names of the master's hosts afterward */
+async function updateHosts(
+  rows: RowStore,
+  master: string,
+  { clock: { incarnation }, nowMs }: TimeContext,
+  change: (before: MasterHosts) => MasterHosts,
+): Promise<string[]> {
+  if ((await rows.getTick('masters', master)) === undefined) return [];
+  const id = masterReportKey(master);
+  const existing = await rows.get('reports', id);
+  const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
+  const after = change(parseMasterHosts(row));
+  await rows.put('reports', { ...row, hosts: JSON.stringify(after) });
+  return after.hosts.map(({ host }) => host);
+}
+
+function applyStatus({ hosts, lockout }: MasterHosts, status: Status, atMs: number): MasterHosts {
+  const { host, summary } = status;
+  if (status.lockout !== undefined) return { hosts, lockout: { host, cause: status.lockout, atMs } };
+  const previousReport = hosts.find((report) => report.host === host);
+  const problems = summary && {
+    configFault: summary.config_fault,
+    keysFault: summary.keys_fault,
+    causes: summary.causes,
+  };
+  const currentReport = { ...previousReport, ...problems, host, atMs, isSilent: false };
+  return {
+    hosts: [currentReport, ...hosts.filter((report) => report !== previousReport)].slice(0, MAX_HOSTS),
+    lockout: lockout?.host === host ? undefined : lockout,
+  };
+}
+
+/** Compares a page with every registered minion in its range, and writes only the differences. */
+async function recordKeys(
+  rows: RowStore,
+  page: KeyPage,
+  { master, host, hosts }: { master: string; host: string; hosts: readonly string[] },
+  { clock: { incarnation }, nowMs }: TimeContext,
+): Promise<void> {
+  const minions = await rows.find('minions', {
+    where: { master, id: { above: page.after, upTo: page.up_to } },
+  });
+  const stored = await rows.getAll('minion_states', minions.map(toMinionKey));
+  const accepted = new Map(page.accepted.map((key) => [key.id, key]));
+  const changed = minions.flatMap((minion) => {
+    const existing = stored.get(toMinionKey(minion));
+    const row =
+      existing?.incarnation === incarnation ? existing : buildInitialMinionState(minion, incarnation, nowMs);
+    const next = applyKeyReport(row, accepted.get(minion.id), { host, hosts, nowMs });
+    return next === row ? [] : next;
+  });
+  await rows.putAll('minion_states', changed);
+}

@@ -1,0 +1,100 @@
+import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import { readChangeTicks } from '../reads/change-ticks.ts';
+import type { Clock } from '../records/bookkeeping.ts';
+import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import type { RowStore } from '../records/rows.ts';
+import { applyOutcome, applyVerdict, buildInitialMinionState } from '../rules/minion-state.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { type CredentialEvidence, recordCredentials } from './record-credentials.ts';
+import { type MasterStatusEvidence, recordMasterStatus } from './record-master-status.ts';
+import { recordRefusedMinions } from './record-refused-minions.ts';
+
+/** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
+export type MinionEvidence = MasterStatusEvidence & {
+  /** The estate's current clock. */
+  clock: Clock;
+  nowMs: number;
+  outcomes?: readonly MinionOutcome[];
+  /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
+  masters?: readonly { id: string; servedAtMs?: number }[];
+  credentials?: readonly CredentialEvidence[];
+  /** See `estateRecordVerdicts`. */
+  generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
+  /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
+  doubted?: readonly { master: string; id: string }[];
+};
+
+/** Stores evidence in the caller's transaction, with the same few queries for any number of minions. */
+export async function recordMinionEvidence(rows: RowStore, evidence: MinionEvidence): Promise<void> {
+  await recordStates(rows, evidence);
+  await recordMasters(rows, evidence);
+  await recordMasterStatus(rows, evidence);
+  await recordGenerationEnd(rows, evidence);
+  await recordCredentials(rows, evidence);
+}
+
+async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<void> {
+  const { clock, nowMs, outcomes = [], generation, doubted = [] } = evidence;
+  const { incarnation, tick } = clock;
+  const minions = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
+  const registered = await rows.filterExistingKeys('minions', minions.map(toMinionKey));
+  const stored = await rows.getAll('minion_states', [...registered]);
+  const changed = new Map<string, MinionStateRow>();
+  const updateState = (
+    { master, id }: MinionVerdict | MinionOutcome,
+    update: (row: MinionStateRow) => MinionStateRow,
+  ) => {
+    const key = toMinionKey({ master, id });
+    if (!registered.has(key)) return;
+    const existing = changed.get(key) ?? stored.get(key);
+    const isKnown = existing?.incarnation === incarnation;
+    changed.set(
+      key,
+      update(isKnown ? existing : buildInitialMinionState({ master, id }, incarnation, nowMs)),
+    );
+  };
+  for (const outcome of outcomes) updateState(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
+  if (generation !== undefined) {
+    const findTick = await readChangeTicks(
+      rows,
+      generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
+    );
+    for (const verdict of generation.verdicts)
+      updateState(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
+  }
+  await recordRefusedMinions(rows, evidence, registered);
+  await rows.putAll('minion_states', [...changed.values()]);
+  for (const key of doubted.map(toMinionKey))
+    if (!registered.has(key)) await rows.delete('minion_states', key);
+}
+
+async function recordMasters(
+  rows: RowStore,
+  { clock: { incarnation }, nowMs, masters = [] }: MinionEvidence,
+) {
+  const registered = await rows.filterExistingKeys(
+    'masters',
+    masters.map(({ id }) => id),
+  );
+  const stored = await rows.getAll('reports', [...registered].map(masterReportKey));
+  const changed = masters.flatMap(({ id: master, servedAtMs: atMs }) => {
+    if (!registered.has(master)) return [];
+    const id = masterReportKey(master);
+    const existing = stored.get(id);
+    const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
+    return atMs === undefined
+      ? row
+      : { ...row, servedAtMs: Math.min(Math.max(atMs, row.servedAtMs ?? 0), nowMs) };
+  });
+  await rows.putAll('reports', changed);
+}
+
+/** After a lost report, only a generation of all minions completes the evidence again. */
+async function recordGenerationEnd(rows: RowStore, { clock: { incarnation }, generation }: MinionEvidence) {
+  if (generation?.end === undefined) return;
+  const { follows } = generation.end;
+  const last = await rows.get('reports', GENERATIONS_KEY);
+  const lastGeneration = (last?.incarnation === incarnation && last.generation) || '';
+  if (follows !== undefined && lastGeneration < follows) return;
+  await rows.put('reports', { id: GENERATIONS_KEY, incarnation, generation: generation.id });
+}

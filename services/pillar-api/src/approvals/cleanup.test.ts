@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type ProposalState, rootTarget } from '@colonnade/contracts';
+import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import { tempDir } from '../../../../test/support/temp.ts';
+import type { Estate } from '../estate/estate.ts';
+import { parseProposal } from '../estate/stored-proposals.ts';
+import { findDriftWarnings } from '../git/drift-warnings.ts';
+import { addSecretsToReason } from '../git/file-secrets.ts';
+import { createSupplierSearch } from '../git/suppliers.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import { closeReplacedProposals, removeEndedProposals } from './cleanup.ts';
+import { createEmergencyCheck } from './emergencies.ts';
+import { compareWithCurrent } from './outdated.ts';
+import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
+
+const daysAgo = (days: number) => Date.now() - days * 86_400_000;
+
+async function openEstate(stack: AsyncDisposableStack) {
+  const { path } = stack.use(await tempDir('upkeep'));
+  const store = stack.use(await openSqliteStore({ path: `${path}/estate.sqlite` }));
+  const write: Estate['write'] = async ({ by, mutations }) => ({
+    ...(await store.write({ by, mutations, events: [], atMs: 1 })),
+    atMs: 1,
+  });
+  await write({ by: 'admin', mutations: [{ kind: 'reviews.switch', isOn: true }] });
+  /** Stores a proposal that was made, and perhaps ended, this many days ago. */
+  async function addProposal(
+    reason: string,
+    state: ProposalState,
+    createdDaysAgo: number,
+    endedDaysAgo?: number,
+    overrides: Partial<Proposal> = {},
+  ): Promise<void> {
+    const proposal = {
+      id: newProposalId(daysAgo(createdDaysAgo)),
+      state,
+      pids: [],
+      tick: 0,
+      reason,
+      protections: [],
+      author: { tokens: [{ id: 'ann', sub: 'ann', tick: 1 }] },
+      expiresAtMs: daysAgo(createdDaysAgo - 7),
+      ended: endedDaysAgo === undefined ? undefined : { by: 'lead', atMs: daysAgo(endedDaysAgo) },
+      ...overrides,
+    } as unknown as Proposal;
+    await write({ by: 'ann', ...buildProposalWrite(proposal, { type: 'proposal.created', by: 'ann' }) });
+  }
+  return { store, write, add: addProposal };
+}
+
+test('removes only the proposals that ended before the given time', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
+  await add('applied long ago', 'applied', 60, 59);
+  await add('closed by a purge', 'closed', 58);
+  await add('acknowledged long ago', 'overridden', 57, 56);
+  await add('not acknowledged', 'overridden', 55);
+  await add('acknowledged lately', 'overridden', 54, 2);
+  await add('open', 'open', 53);
+  await add('closed lately', 'closed', 3, 2);
+  await removeEndedProposals({ store, write }, daysAgo(30), new AbortController().signal);
+  const { rows } = await store.listProposals(undefined, { after: undefined, limit: 10 });
+  assert.deepEqual(
+    rows.map((row) => parseProposal(row).reason),
+    ['closed lately', 'open', 'acknowledged lately', 'not acknowledged'],
+  );
+});
+
+test('the health check does not read acknowledged emergencies again, and misses no other', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, add } = await openEstate(stack);
+  for (const days of [50, 40, 30]) await add('acknowledged', 'overridden', days, days);
+  await add('old', 'overridden', 20);
+  let rowsRead = 0;
+  const listProposals: EstateStore['listProposals'] = async (...args) => {
+    const page = await store.listProposals(...args);
+    rowsRead = page.rows.length;
+    return page;
+  };
+  const search = createEmergencyCheck({ listProposals });
+  assert.deepEqual([(await search()).length, rowsRead], [1, 4]);
+  await add('new', 'overridden', 0);
+  assert.deepEqual([(await search()).length, rowsRead], [2, 2]);
+});
+
+test('a proposal is outdated once the key version of its secrets is barred', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store } = await openEstate(stack);
+  const value = fromPlain({ $enc: { kid: 'v1' } });
+  const record = { pid: 'new', ...rootTarget, name: 'db', value, isSecret: true };
+  const content = { mutations: [{ kind: 'pillar.create', record }], events: [], isForced: false } as const;
+  const getOutdatedReason = async () =>
+    (await compareWithCurrent(store, {} as Proposal, content)).outdated?.why;
+  assert.equal(await getOutdatedReason(), undefined);
+  await store.closeKids(['v1']);
+  assert.equal(await getOutdatedReason(), 'its secrets are encrypted with the barred key version v1');
+});
+
+const SECRET = {
+  pid: 'key',
+  ...rootTarget,
+  name: 'key',
+  value: fromPlain({ $enc: { kid: 'v1', ct_b64: 'AA' } }),
+  isSecret: true,
+};
+
+test('a secret is traced to the person who proposed or wrote it, and its proposal ends as used', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
+  const mutations = [{ kind: 'pillar.create', record: SECRET }] as const;
+  const { clock } = await store.write({ by: 'eve', mutations, events: [], atMs: 1 });
+  const { id } = listSealedIds(SECRET)[0] ?? assert.fail();
+  const find = (fieldId: string) => createSupplierSearch(store)({ pid: 'key', tick: clock.tick }, fieldId);
+  assert.equal((await find(id))?.tokens[0].sub, 'eve');
+  assert.equal(await find('unknown'), undefined);
+
+  await add('a key', 'open', 1, undefined, {
+    sealed: { pillarenv: 'base', name: 'key', fields: [{ id, path: '' }] },
+  });
+  const telemetry = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
+  await closeReplacedProposals(
+    { estate: { store, write }, telemetry },
+    { repository: 'main', commit: 'abc', by: 'lead', atMs: 1 },
+  );
+  const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
+  assert.deepEqual(
+    rows.map((row) => parseProposal(row).ended?.how),
+    ['used'],
+  );
+  const restored = { op: 'restore', supplier: await find(id) };
+  assert.equal(addSecretsToReason('Revert', [restored] as never), 'Revert, with a restored secret from ann');
+
+  const value = fromPlain({ $enc: { kid: 'v1', ct_b64: 'BB' } });
+  const place = { ...rootTarget, name: 'moved' };
+  const move = { kind: 'pillar.move', pid: 'key', expectTick: clock.tick, place, value } as const;
+  const { tick } = (await store.write({ by: 'ada', mutations: [move], events: [], atMs: 2 })).clock;
+  const movedId = listSealedIds({ value, isSecret: true })[0]?.id ?? assert.fail();
+  assert.equal((await createSupplierSearch(store)({ pid: 'key', tick }, movedId))?.tokens[0].sub, 'ann');
+});
+
+test('a proposal warns of drift only if a repository owns its pillar', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store } = await openEstate(stack);
+  const getWarnings = () => findDriftWarnings(store, [{ before: undefined, after: SECRET }]);
+  assert.deepEqual(await getWarnings(), []);
+  const record = { id: 'main', owner: 'admin', owns: [{ kind: 'all' } as const], trusts: [] };
+  await store.write({
+    by: 'admin',
+    mutations: [{ kind: 'repository.put', expect: 'absent', record }],
+    events: [],
+    atMs: 1,
+  });
+  assert.match(
+    (await getWarnings())[0]?.detail ?? '',
+    /the repository main owns key, so applying this causes drift/u,
+  );
+});

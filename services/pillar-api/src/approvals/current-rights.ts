@@ -1,0 +1,153 @@
+// A proposal can wait for days, so its author and approvers are checked again whenever it is planned.
+import { ColonnadeError, getRolePermissions } from '@colonnade/contracts';
+import {
+  type ApiTokenRecord,
+  type EstateStore,
+  getDeferredStep,
+  type PillarAddress,
+} from '@colonnade/estate-store';
+import type { GrantedRoles } from '@colonnade/identity';
+import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
+import { computeRights, type Principal } from '../auth/authenticate.ts';
+import { isFromIssuer, isSameIdentity, listPersonNames } from '../auth/person.ts';
+import { isRevoked } from '../auth/revocations.ts';
+import { type Access, findDenial, requirePermissionOn } from '../auth/rights.ts';
+import { authorizeApplier } from '../git/rights.ts';
+import { authorizeProposal } from '../pipeline/checks/permissions.ts';
+import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
+import { getPersonName, isApprover, type Person } from './people.ts';
+import type { PlannedProposal } from './plan.ts';
+import type { Proposal } from './proposal.ts';
+import { findApplyRefusal, type Reviewer } from './rights.ts';
+
+type Deps = SecretPlacementDeps & {
+  store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & Access['tree'];
+};
+type OptionalRefusal = ColonnadeError | undefined;
+
+/** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
+type CredentialStatus = GrantedRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
+
+/** Plans a proposal with only the approvals that still count, and reports it if the author has lost the right to it. */
+export async function planWithCurrentRights(
+  deps: Deps,
+  proposal: Proposal,
+  plan: (proposal: Proposal) => Promise<PlannedProposal>,
+): Promise<PlannedProposal> {
+  const readStatus = createStatusReader(deps.store);
+  const statuses = await Promise.all(proposal.approvals.map(({ person, atMs }) => readStatus(person, atMs)));
+  const approvals = proposal.approvals.filter((_, index) =>
+    canStillApprove(statuses[index] as CredentialStatus),
+  );
+  const planned = await plan({ ...proposal, approvals });
+  if (planned.problem !== undefined) return planned;
+  const status = await readStatus(proposal.author, proposal.createdAtMs);
+  return { ...planned, problem: await findAuthorRefusal(deps, proposal, planned, status) };
+}
+
+/**
+ * An approver applies a proposal with its author's rights, and so does a secret-reader who finishes a move, because
+ * there may be no protection to name an approver. The author needs those rights in the credential that they use now.
+ */
+export async function findApplierRefusal(
+  deps: Deps,
+  reviewer: Reviewer,
+  proposal: Proposal,
+  planned: PlannedProposal,
+): Promise<OptionalRefusal> {
+  const protections = planned.needs.map(({ protection }) => protection);
+  const finishesMove =
+    reviewer.principal.access.estateWide.has('secret:reveal') &&
+    planned.content.mutations.some((mutation) => getDeferredStep(mutation)?.step === 'move');
+  if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
+    return undefined;
+  return (
+    findApplyRefusal(reviewer, proposal, protections) ??
+    (await findMissingRight(deps, reviewer.principal, proposal, planned))
+  );
+}
+
+/**
+ * Checks the author of a proposed secret that a repository's files take, which bypasses the proposal's own apply.
+ * @returns whether the author may still write the pillar
+ */
+export async function canAuthorStillWrite(
+  store: Deps['store'],
+  { author, createdAtMs }: Pick<Proposal, 'author' | 'createdAtMs'>,
+  place: PillarAddress,
+): Promise<boolean> {
+  const status = await createStatusReader(store)(author, createdAtMs);
+  if (typeof status === 'string') return status === 'unknown';
+  return !(await findDenial(() => requirePermissionOn(computeRights(status, store), 'pillar:write', place)));
+}
+
+/** Returns a function that finds the current roles of someone who used a credential at `sinceMs`. */
+function createStatusReader(store: Deps['store']) {
+  let allTokens: Promise<readonly ApiTokenRecord[]> | undefined;
+  return async (person: Person, sinceMs: number): Promise<CredentialStatus> => {
+    const { tokens, identity, held, jti, issuedAtMs = sinceMs } = person;
+    const [ownToken] = tokens;
+    if (!isFromIssuer(ownToken)) {
+      const token = await store.getToken(ownToken.id);
+      return token === undefined || isForceExpired(token) ? 'deleted' : token;
+    }
+    // Check again, because revocations from 0.3.0 withdrew nothing, and newer ones miss requests in flight.
+    const [sub = ownToken.sub, signInName] = listPersonNames(person);
+    if (await isRevoked(store, { sub, signInName, jti, issuedAtMs })) return 'revoked';
+    // Bearer tokens get their roles from another file, so a sign-in says nothing about them.
+    if (ownToken.id === '') return held ?? 'unknown';
+    allTokens ??= store.listTokens();
+    const newest = (await allTokens)
+      .filter(
+        (token) =>
+          isSameIdentity(token.identity, identity) &&
+          (identity?.kind === 'person' || token.sub === ownToken.sub),
+      )
+      .filter((token) => held === undefined || token.createdAtMs >= sinceMs)
+      .sort((a, b) => b.createdAtMs - a.createdAtMs)[0];
+    return newest ?? held ?? 'unknown';
+  };
+}
+
+/** An approval ends when its API token expires, whereas a proposal outlives the token of its author. */
+function canStillApprove(status: CredentialStatus): boolean {
+  if (typeof status === 'string') return status === 'unknown';
+  const hasExpired = 'hash' in status && !isSignIn(status) && !isTokenLive(status, Date.now());
+  return !hasExpired && getRolePermissions(status.roles).has('estate:read');
+}
+
+async function findAuthorRefusal(
+  deps: Deps,
+  proposal: Proposal,
+  planned: PlannedProposal,
+  status: CredentialStatus,
+): Promise<OptionalRefusal> {
+  if (status === 'unknown') return undefined;
+  const { author } = proposal;
+  const sub = getPersonName(author);
+  const summary = `its author, ${sub}, can no longer make this change`;
+  const advice = 'Close the proposal and propose again';
+  if (typeof status === 'string') {
+    const reason = status === 'revoked' ? 'their access was revoked' : 'their token was deleted';
+    return new ColonnadeError('forbidden', `${summary}: ${reason}. ${advice}`);
+  }
+  const identity = isFromIssuer(author.tokens[0]) ? author.identity : undefined;
+  const caller = { sub, identity, ...computeRights(status, deps.store) } as Principal;
+  const cause = await findMissingRight(deps, caller, proposal, planned);
+  return cause && new ColonnadeError('forbidden', `${summary}: ${cause.message}. ${advice}`, { cause });
+}
+
+function findMissingRight(
+  deps: Deps,
+  caller: Principal,
+  { repository }: Proposal,
+  { change, outcome }: PlannedProposal,
+): Promise<OptionalRefusal> {
+  return findDenial(async () => {
+    const principal =
+      repository === undefined
+        ? caller
+        : authorizeApplier(caller, await deps.store.getRepository(repository));
+    if (outcome !== undefined) await authorizeProposal(deps, principal, change.door, outcome);
+  });
+}

@@ -1,0 +1,48 @@
+import type { ChangedObject } from '@colonnade/audit';
+import { LIMITS } from '@colonnade/contracts';
+import type { ImportChange } from '@colonnade/estate-store';
+import type { EntryPoint, ProposableWrite, RecordChange } from '../estate/pipeline-types.ts';
+import { isCheckEnforced } from '../pipeline/entry-points.ts';
+import { createImportEvents } from './import-events.ts';
+import type { PlannedRecord } from './planned-record.ts';
+
+/**
+ * Collects staged changes, up to the number that a proposal can hold. Rule-based memberships and unchanged scopes are
+ * omitted, because they are recomputed when the proposal is applied.
+ */
+export function createProposalCollector(importId: string) {
+  const mutations: ImportChange[] = [];
+  const records: RecordChange[] = [];
+  const staged: ChangedObject[] = [];
+  const events = createImportEvents(importId);
+  let bytes = 0;
+  let more = 0;
+  return {
+    addUnaudited(changes: readonly ImportChange[]): void {
+      mutations.push(...changes.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
+    },
+    add({ change, event }: PlannedRecord, record: RecordChange, audited: ChangedObject, size: number): void {
+      bytes += size - LIMITS.importChangeBytes;
+      if (staged.length === LIMITS.proposalChanges || bytes > LIMITS.proposalBytes) {
+        more += 1;
+        return;
+      }
+      mutations.push(change as ImportChange);
+      records.push(record);
+      events.add(record, event);
+      staged.push(audited);
+    },
+    read: (door: EntryPoint): ProposableWrite => ({
+      // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
+      content: {
+        mutations,
+        events: events.buildDrafts(),
+        staged,
+        door,
+        isForced: !isCheckEnforced(door, 'references'),
+      },
+      records,
+      more,
+    }),
+  };
+}

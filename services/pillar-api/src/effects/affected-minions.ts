@@ -1,0 +1,102 @@
+// Finds and reads the minions that a change can affect, so that a comparison can skip the rest.
+import { parseEnv } from '@colonnade/contracts';
+import { type EstateView, splitMinionKey } from '@colonnade/estate-store';
+import { compareMinionKeys, formatMinionKey } from '../minions/reach.ts';
+import type { BeforeAfter } from './compare.ts';
+import { type EstateDiff, extractCollectionIds, filterSharedScopes, readMinions } from './estate-diff.ts';
+import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
+import type { MinionMemberships } from './simulate-mutations.ts';
+
+/** A minion after the change. `stored` is undefined if the change creates it. */
+export type ComparedMinion = {
+  minion: MinionMemberships;
+  stored: MinionMemberships | undefined;
+  collections: BeforeAfter<readonly string[]>;
+};
+
+/** The collections whose direct members a change can affect, besides the minions that it names. */
+export type ChangeReach = ReadonlySet<string> | 'all';
+
+/** @param scopes those whose contents change */
+export function findReach({ fleets, movesScopes }: EstateDiff, scopes: Iterable<string>): ChangeReach {
+  const shared = filterSharedScopes(fleets, scopes);
+  const roots = extractCollectionIds(shared);
+  if (movesScopes || roots.length < shared.length) return 'all';
+  return fleets[0].withDescendants(roots).union(fleets[1].withDescendants(roots));
+}
+
+/**
+ * Yields the minions that the change can affect, in pages. If it can affect a collection, they come in the store's order.
+ * @param scopes those whose contents change
+ */
+export async function* streamAffectedMinions(
+  view: EstateView,
+  change: EstateDiff,
+  scopes: Iterable<string>,
+  reach = findReach(change, scopes),
+): AsyncGenerator<ComparedMinion[]> {
+  if (reach === 'all') return yield* appendCreatedMinions(view.pages('minions'), change);
+  if (reach.size === 0) return yield* streamNamedMinions(view, change, scopes);
+  const members = await view.pickMinionKeys({ collections: [...reach] });
+  const keys = sortInStoreOrder(new Set([...members, ...collectNamedKeys(change, scopes)]));
+  yield* appendCreatedMinions(readPages(view, keys), change);
+}
+
+/** Yields the minions whose memberships or grains change, and those that own one of the scopes, in pages. */
+export async function* streamNamedMinions(
+  view: EstateView,
+  change: EstateDiff,
+  scopes: Iterable<string>,
+): AsyncGenerator<ComparedMinion[]> {
+  for await (const keys of batchKeys(collectNamedKeys(change, scopes)))
+    yield [...(await readMinions(view, keys))].flatMap(([key, stored]) =>
+      toComparedMinion(key, stored, change),
+    );
+}
+
+function collectNamedKeys(change: EstateDiff, scopes: Iterable<string>): Set<string> {
+  const owners = [...scopes]
+    .map(parseEnv)
+    .flatMap((env) =>
+      env.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : [],
+    );
+  return new Set([...change.minions[1].keys(), ...change.grains.keys(), ...sortInStoreOrder(owners)]);
+}
+
+function sortInStoreOrder(keys: Iterable<string>): string[] {
+  return Array.from(keys, splitMinionKey).sort(compareMinionKeys).map(formatMinionKey);
+}
+
+async function* readPages(view: EstateView, keys: readonly string[]): AsyncGenerator<MinionMemberships[]> {
+  for await (const batch of batchKeys(keys))
+    yield [...(await view.pickMinions(batch)).values()].filter((minion) => minion !== undefined);
+}
+
+/** Yields the stored minions as they are after the change, followed by those that it creates. */
+async function* appendCreatedMinions(
+  pages: AsyncIterable<readonly MinionMemberships[]>,
+  change: EstateDiff,
+): AsyncGenerator<ComparedMinion[]> {
+  let batch: ComparedMinion[] = [];
+  for await (const page of pages) {
+    batch.push(...page.flatMap((minion) => toComparedMinion(formatMinionKey(minion), minion, change)));
+    if (batch.length < KEYS_PER_QUERY) continue;
+    yield batch;
+    batch = [];
+  }
+  yield batch;
+  const [stored, changed] = change.minions;
+  for await (const keys of batchKeys([...changed.keys()].filter((key) => stored.get(key) === undefined)))
+    yield keys.flatMap((key) => toComparedMinion(key, undefined, change));
+}
+
+function toComparedMinion(
+  key: string,
+  stored: MinionMemberships | undefined,
+  { minions: [, changed] }: EstateDiff,
+): ComparedMinion[] {
+  const minion = changed.has(key) ? changed.get(key) : stored;
+  return minion === undefined
+    ? []
+    : [{ minion, stored, collections: [stored?.collections ?? [], minion.collections] }];
+}

@@ -1,0 +1,214 @@
+import { collectionEnv, isWholeSecret, MERGE_OPTIONS_PILLAR, parseEnv } from '@colonnade/contracts';
+import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
+import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
+import type { ValueObject } from '@colonnade/value';
+import { indexCollections } from '../estate/collection-index.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import type { BeforeAfter } from './compare.ts';
+import { batchKeys } from './key-batches.ts';
+import type { ScopePillars } from './merging.ts';
+import { GRAINS_TARGET } from './reference-graph.ts';
+import {
+  computeCollectionChanges,
+  computeFleetAfter,
+  computeMinionChanges,
+  computePillarChanges,
+  EVERY_NAME,
+  type Fleet,
+  getExistingPid,
+  getMutatedMinionKey,
+  listAffectedNames,
+  type MinionMemberships,
+  type PillarChanges,
+} from './simulate-mutations.ts';
+
+/** The changes that a set of mutations makes to one snapshot of the estate. */
+export type EstateDiff = {
+  pillars: PillarChanges;
+  /** Maps each whole secret that only moves, as it will be stored, to a copy with its earlier ciphertext. */
+  reencrypted: ReadonlyMap<PillarRecord, PillarRecord>;
+  fleets: BeforeAfter<Fleet>;
+  /** The changed minions before and after, keyed by `master/id`. */
+  minions: BeforeAfter<ReadonlyMap<string, MinionMemberships | undefined>>;
+  /** The grains in the new inventories, keyed by `master/id`. */
+  grains: ReadonlyMap<string, ValueObject>;
+  /** Whether a collection's ancestors or a master's environments change. */
+  movesScopes: boolean;
+  /** The names of changed pillars, and those in the scopes that minions join or leave. */
+  names: readonly string[];
+};
+
+/** With more names than this, reading the whole scopes is cheaper than looking up each name. */
+const MAX_NAMES_PER_QUERY = 50;
+
+/**
+ * Reads the stored pillars that the mutations change, keyed by pid.
+ * @param preloaded pillars that need not be read again
+ */
+export async function readStoredPillars(
+  store: Pick<PickReads, 'pickPillars'>,
+  mutations: readonly Mutation[],
+  preloaded: readonly PillarRecord[] = [],
+): Promise<Map<string, PillarRecord>> {
+  const stored = new Map(preloaded.map((pillar) => [pillar.pid, pillar]));
+  const unread = mutations
+    .flatMap((mutation) => getExistingPid(mutation) ?? [])
+    .filter((pid) => !stored.has(pid));
+  for await (const pid of batchKeys(unread))
+    for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
+  return stored;
+}
+
+export async function readEstateDiff(view: EstateView, mutations: readonly Mutation[]): Promise<EstateDiff> {
+  const pillars = computePillarChanges(mutations, await readStoredPillars(view, mutations));
+  const masters = (await Array.fromAsync(view.pages('masters'))).flat();
+  const fleet = {
+    ...indexCollections(await view.listCollections()),
+    envs: new Map(masters.map(({ id, envs }) => [id, envs])),
+  };
+  const fleets = [fleet, computeFleetAfter(mutations, fleet)] as const;
+  const stored = await readMinions(
+    view,
+    mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
+  );
+  const minions = [stored, computeMinionChanges(mutations, stored)] as const;
+
+  const moved = [...computeCollectionChanges(mutations, fleet.collections)].flatMap(([id, after]) => {
+    const before = fleet.collections.get(id);
+    return before === undefined || before.parentId === after?.parentId ? [] : id;
+  });
+  const envs = [...fleet.envs].flatMap(([id, masterEnvs]) => [
+    ...new Set(masterEnvs).symmetricDifference(new Set(fleets[1].envs.get(id))),
+  ]);
+  const joined = [...minions[1]].flatMap(([key, after]) => {
+    const lists = [stored.get(key)?.collections ?? [], after?.collections ?? []];
+    return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
+  });
+  const branches = listBranchScopes(fleets, [...moved, ...joined]);
+  const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));
+  const addNamesIn = async (scopes: ReadonlySet<string>) => {
+    for await (const pillarenv of batchKeys(scopes))
+      for (const name of listAffectedNames(await view.pickPillars({ pillarenv }))) names.add(name);
+  };
+  await addNamesIn(new Set([...branches, ...envs]));
+  // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
+  if (names.has(EVERY_NAME)) await addNamesIn(collectSharedScopes(fleets));
+  const inventories = mutations.flatMap((mutation) =>
+    mutation.kind === 'inventory.put' ? mutation.record : [],
+  );
+  const grains = new Map(
+    inventories.map((inventory) => [formatMinionKey(inventory), getInventoryGrains(inventory)]),
+  );
+  if (grains.size > 0) names.add(GRAINS_TARGET);
+  const movesScopes = moved.length + envs.length > 0;
+  const reencrypted = findReencrypted(mutations, pillars);
+  return { pillars, reencrypted, fleets, minions, grains, movesScopes, names: [...names] };
+}
+
+function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {
+  // Only a move from a repository's files has `isSecret`, and that move may change the value too.
+  const moves = mutations.filter(
+    (mutation) => mutation.kind === 'pillar.move' && mutation.isSecret === undefined,
+  );
+  const pids = new Set(moves.map(getExistingPid));
+  const previousValues = new Map(
+    removed
+      .filter((pillar) => pids.has(pillar.pid) && isWholeSecret(pillar))
+      .map((pillar) => [pillar.pid, pillar.value]),
+  );
+  return new Map(
+    added.flatMap((pillar) => {
+      const value = previousValues.get(pillar.pid);
+      return value === undefined ? [] : [[pillar, { ...pillar, value }] as const];
+    }),
+  );
+}
+
+export async function readMinions(
+  view: Pick<PickReads, 'pickMinions'>,
+  keys: Iterable<string>,
+): Promise<Map<string, MinionMemberships | undefined>> {
+  const minions = new Map<string, MinionMemberships | undefined>();
+  for await (const batch of batchKeys(keys))
+    for (const [key, minion] of await view.pickMinions(batch)) minions.set(key, minion);
+  return minions;
+}
+
+export async function readGrains(
+  view: Pick<PickReads, 'pickInventories'>,
+  keys: Iterable<string>,
+  change: EstateDiff,
+): Promise<Map<string, BeforeAfter<ValueObject>>> {
+  const grains = new Map<string, BeforeAfter<ValueObject>>();
+  for await (const batch of batchKeys(keys)) {
+    const inventories = await view.pickInventories(batch);
+    for (const key of batch) {
+      const stored = getInventoryGrains(inventories.get(key));
+      grains.set(key, [stored, change.grains.get(key) ?? stored]);
+    }
+  }
+  return grains;
+}
+
+/**
+ * Returns `base`, the environments, and the branches of these collections, from both before and after the change.
+ * @param ids all collections by default
+ */
+export function collectSharedScopes(fleets: BeforeAfter<Fleet>, ids?: Iterable<string>): Set<string> {
+  const envs = fleets.flatMap((fleet) => [...fleet.envs.values()].flat());
+  const branches = listBranchScopes(
+    fleets,
+    ids ?? fleets.flatMap(({ collections }) => [...collections.keys()]),
+  );
+  return new Set([BASE_ENV, ...envs, ...branches]);
+}
+
+/** Returns those of the scopes that are `base`, an environment or a collection, before or after the change. */
+export function filterSharedScopes(fleets: BeforeAfter<Fleet>, scopes: Iterable<string>): string[] {
+  const distinct = [...new Set(scopes)];
+  const shared = collectSharedScopes(fleets, extractCollectionIds(distinct));
+  return distinct.filter((scope) => shared.has(scope));
+}
+
+export function extractCollectionIds(scopes: readonly string[]): string[] {
+  return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
+}
+
+function listBranchScopes(fleets: BeforeAfter<Fleet>, ids: Iterable<string>): string[] {
+  const distinct = [...new Set(ids)];
+  return fleets.flatMap(({ tree }) =>
+    distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),
+  );
+}
+
+/**
+ * Returns a function that reads these names and the merge options from the given scopes, before and after the changes.
+ */
+export function createScopeReader(
+  view: PickReads,
+  names: ReadonlySet<string>,
+  { removed, added }: PillarChanges,
+) {
+  const namesToRead = new Set(names).add(MERGE_OPTIONS_PILLAR);
+  const name = namesToRead.size > MAX_NAMES_PER_QUERY ? undefined : [...namesToRead];
+  const removedPids = new Set(removed.map(({ pid }) => pid));
+  const addedByScope = Map.groupBy(added, ({ pillarenv }) => pillarenv);
+  const groupByScope = (pillars: readonly PillarRecord[]): Map<string, ScopePillars> => {
+    const scopes = new Map<string, Map<string, PillarRecord>>();
+    for (const pillar of pillars)
+      if (namesToRead.has(pillar.name))
+        scopes.set(pillar.pillarenv, (scopes.get(pillar.pillarenv) ?? new Map()).set(pillar.name, pillar));
+    return scopes;
+  };
+  return async (scopes: readonly string[]): Promise<BeforeAfter<ReadonlyMap<string, ScopePillars>>> => {
+    const batches: (readonly PillarRecord[])[] = [];
+    for await (const pillarenv of batchKeys(scopes))
+      batches.push(await view.pickPillars({ pillarenv, name }));
+    const stored = batches.flat();
+    const remaining = stored.filter(({ pid }) => !removedPids.has(pid));
+    return [
+      groupByScope(stored),
+      groupByScope([...remaining, ...scopes.flatMap((scope) => addedByScope.get(scope) ?? [])]),
+    ];
+  };
+}

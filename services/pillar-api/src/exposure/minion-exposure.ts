@@ -1,0 +1,293 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  type CallContext,
+  ColonnadeError,
+  collectionEnv,
+  minionEnv,
+  missingRecordOptions,
+  parseEnv,
+  readOutline,
+} from '@colonnade/contracts';
+import {
+  type CollectionRecord,
+  type EstateStore,
+  type MinionRecord,
+  type PillarFilter,
+  type PillarRecord,
+  type RecordState,
+  splitMinionKey,
+} from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
+import { iterateRows } from '../estate/estate.ts';
+import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
+import { createMovedFieldFinder } from './moved-fields.ts';
+import { type PastVersions, readPastVersions } from './past-versions.ts';
+import { readRequestedEnvs } from './requested-envs.ts';
+import {
+  type ExposureReason,
+  type ExposureResults,
+  listPillarSecrets,
+  listSecretFieldIds,
+  mergeFindings,
+} from './secrets.ts';
+
+type Store = Pick<
+  EstateStore,
+  | 'readStates'
+  | 'findMoves'
+  | 'listPillars'
+  | 'listTasks'
+  | 'readScopePage'
+  | 'filterEverOutlined'
+  | 'getPillar'
+  | 'listVersions'
+  | 'listOutlines'
+>;
+type Deps = { store: Store; bus: Pick<Bus, 'request'>; call: CallContext };
+type MinionQuery = MinionKey & { collections: readonly string[] };
+
+/** A range of ticks that excludes `until`, which is Infinity while the state is current. */
+type TickRange = { from: number; until: number };
+/** Maps each scope that the minion ever had to whether it still has it. */
+type ReachedScopes = Map<string, boolean>;
+type DeliveredPillars = ReadonlyMap<PillarRecord, ExposureReason>;
+
+/**
+ * Finds the secrets in every scope that a minion has or had under any of its names, including overridden secrets and
+ * those that have since moved. Further pages add the environments that it requested.
+ * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection or cursor
+ */
+export async function findMinionExposure(
+  deps: Deps,
+  query: MinionQuery,
+  cursor?: string,
+): Promise<ExposureResults> {
+  const { store } = deps;
+  const masters = await store.readStates('masters', query.master);
+  if (masters.length === 0)
+    throw new ColonnadeError('not_found', 'there is no such master', missingRecordOptions('master'));
+  const histories = await readMinionHistories(store, query);
+  const isUnknown = histories.every(({ states }) => states.length === 0);
+  if (isUnknown && query.collections.length === 0) {
+    const hint = 'if it was deleted before history was recorded, specify its former collections';
+    throw new ColonnadeError('not_found', `there is no such minion, and no history of one: ${hint}`);
+  }
+  const tree = createAncestorCollector(store);
+  const envs: ReachedScopes = new Map();
+  for (const { master, id, states } of histories) {
+    const masterStates = await store.readStates('masters', master);
+    for (const { record, span } of findOverlappingStates(states)) {
+      for (const collection of record.collections) await tree.addWithAncestors(collection, span);
+      for (const masterState of findOverlappingStates(masterStates, span))
+        for (const env of masterState.record.envs) markReached(envs, env, masterState.span);
+    }
+    envs.set(minionEnv(id, master), isRegistered(states));
+  }
+  for (const collection of query.collections) {
+    if ((await tree.readStates(collection)).length === 0)
+      throw new ColonnadeError('unprocessable', `collections: there is no collection ${collection}`, {
+        field: 'collections',
+      });
+    await tree.addWithAncestors(collection, ALL_PAST_TICKS);
+  }
+  if (isUnknown) for (const env of masters.flatMap(({ record }) => record.envs)) envs.set(env, false);
+  const exists = histories.some(({ states }) => isRegistered(states));
+  envs.set(BASE_ENV, exists);
+
+  const tasks: ReachedScopes = new Map();
+  const requested = await readRequestedEnvs(deps, histories, cursor);
+  for await (const task of iterateRows((page) => store.listTasks({}, page))) {
+    const isNamed = task.minions.some((target) =>
+      histories.some((history) => formatMinionKey(history) === formatMinionKey(target)),
+    );
+    if (isNamed || task.collections.some((collection) => tree.reached.has(collection)))
+      tasks.set(task.id, exists && task.endedAtMs === undefined);
+  }
+  for (const name of requested.envs) {
+    const env = parseEnv(name);
+    if (env.kind === 'task') markReached(tasks, env.taskId, ALL_PAST_TICKS);
+    else if (env.kind !== 'collection') markReached(envs, name, ALL_PAST_TICKS);
+    else if (!tree.reached.has(env.collectionId))
+      await tree.addWithAncestors(env.collectionId, ALL_PAST_TICKS);
+  }
+
+  const scopes: [PillarFilter, boolean][] = [];
+  for (const [pillarenv, isPresent] of envs)
+    scopes.push([{ tgtTypes: ['root', 'minion', 'task_tpl'], pillarenv }, isPresent]);
+  for (const [tgtId, isPresent] of tree.reached)
+    scopes.push([{ tgtTypes: ['collection'], tgtId }, isPresent]);
+  scopes.push(...batchTaskScopes(tasks));
+  const pillars = new Map<PillarRecord, ExposureReason>();
+  for (const [filter, isPresent] of scopes) {
+    for await (const pillar of iterateRows((page) => store.listPillars(filter, page)))
+      if (pillar.isSecret) pillars.set(pillar, isPresent ? 'scope' : 'former-scope');
+  }
+  const pillarenvs = new Set(envs.keys());
+  for (const id of tree.reached.keys()) {
+    pillarenvs.add(collectionEnv(id));
+    for (const { record } of await tree.readStates(id)) pillarenvs.add(collectionEnv(id, record.owner));
+  }
+  const past = await readPastVersions(
+    store,
+    pillarenvs,
+    new Set(Array.from(filterDelivered(pillars).keys(), ({ pid }) => pid)),
+  );
+  const everDelivered = filterDelivered(
+    new Map([
+      ...pillars,
+      ...Array.from(past.fieldIdsByVersion.keys(), (version) => [version, 'former-scope'] as const),
+    ]),
+  );
+  const exposed = withPreviouslyDelivered(pillars, everDelivered, past);
+  const moved = await createMovedFieldFinder(store)(findRemovedFields(everDelivered, past));
+  const findings = [
+    ...[...exposed.values()].flatMap(([pillar, reason]) =>
+      listPillarSecrets(pillar).map((secret) => ({ pillar, secret, reasons: [reason] })),
+    ),
+    ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
+  ];
+  const limits = [...describeHistories(histories), ...tree.gaps, ...requested.limits];
+  return { findings, limits: [...new Set(limits)], next: requested.next };
+}
+
+const TASKS_PER_QUERY = 250;
+
+/** Groups tasks into a few queries, because a minion collects thousands of them over the years. */
+function* batchTaskScopes(tasks: ReachedScopes): Generator<[PillarFilter, boolean]> {
+  for (const [isPresent, ids] of Map.groupBy(tasks.keys(), (id) => tasks.get(id) === true))
+    for (let offset = 0; offset < ids.length; offset += TASKS_PER_QUERY)
+      yield [{ tgtTypes: ['task'], tgtId: ids.slice(offset, offset + TASKS_PER_QUERY) }, isPresent];
+}
+
+/** A minion's history under one master and ID. */
+type MinionHistory = MinionKey & { states: readonly RecordState<MinionRecord>[] };
+
+/** Returns the minion's history under the given name, followed by every name that moves and renames lead to. */
+async function readMinionHistories(store: Store, { master, id }: MinionKey): Promise<MinionHistory[]> {
+  const keys = new Map([[formatMinionKey({ master, id }), { master, id }]]);
+  const histories: MinionHistory[] = [];
+  // The loop also visits the entries that it adds.
+  for (const [key, minion] of keys) {
+    histories.push({ ...minion, states: await store.readStates('minions', key) });
+    for (const other of await store.findMoves(key)) keys.set(other, splitMinionKey(other));
+  }
+  return histories;
+}
+
+function isRegistered(states: MinionHistory['states']): boolean {
+  return states.length > 0 && states.at(-1)?.end === undefined;
+}
+
+function describeHistories(histories: readonly MinionHistory[]): string[] {
+  const firstTick = Math.min(...histories.flatMap(({ states }) => states[0]?.record.tick ?? []));
+  const coverage = firstTick === Infinity ? 'are not known' : `are known from clock ${firstTick} on`;
+  const otherNames = histories.slice(1).map(formatMinionKey);
+  return [
+    `Its memberships ${coverage}.`,
+    ...(otherNames.length > 0
+      ? [`It was moved or renamed, so the list includes ${otherNames.join(', ')}.`]
+      : []),
+    ...histories.flatMap(({ states }) => describeGaps('the minion', states)),
+  ];
+}
+
+/**
+ * Returns the pillars that the scopes deliver, plus those they delivered until they were moved, hidden or no longer
+ * referenced, by pid.
+ * @param everDelivered all versions that the scopes have delivered
+ */
+function withPreviouslyDelivered(
+  current: DeliveredPillars,
+  everDelivered: DeliveredPillars,
+  past: PastVersions,
+): Map<string, [PillarRecord, ExposureReason]> {
+  const byPid = new Map([...filterDelivered(current)].map((entry) => [entry[0].pid, entry]));
+  for (const [version, reason] of everDelivered) {
+    const pillar = past.currentByPid.has(version.pid) ? past.currentByPid.get(version.pid) : version;
+    if (pillar === undefined || byPid.has(pillar.pid)) continue;
+    byPid.set(pillar.pid, [pillar, reason === 'referred' ? reason : 'former-scope']);
+  }
+  return byPid;
+}
+
+/** Returns the fields that the scopes once delivered, and that have since left their pillars. */
+function findRemovedFields(
+  everDelivered: DeliveredPillars,
+  { currentByPid, fieldIdsByVersion }: PastVersions,
+): Map<string, ExposureReason[]> {
+  const removedFields = new Map<string, ExposureReason[]>();
+  for (const version of [...everDelivered.keys()].filter(({ pid }) => currentByPid.has(pid))) {
+    const removedIds = new Set(fieldIdsByVersion.get(version)).difference(
+      new Set(listSecretFieldIds(currentByPid.get(version.pid))),
+    );
+    for (const id of removedIds) removedFields.set(id, ['former-scope']);
+  }
+  return removedFields;
+}
+
+const ALL_PAST_TICKS: TickRange = { from: 0, until: Number.MAX_SAFE_INTEGER };
+
+/** Returns the states that overlap a span, along with the overlap. Each state also covers any gap before it. */
+function findOverlappingStates<R>(
+  states: readonly RecordState<R>[],
+  within: TickRange = { from: 0, until: Infinity },
+) {
+  return states.flatMap(({ record, end }, i) => {
+    const from = Math.max(within.from, states[i - 1]?.end?.tick ?? 0);
+    const until = Math.min(within.until, end?.tick ?? Infinity);
+    return from < until ? [{ record, span: { from, until } }] : [];
+  });
+}
+
+function markReached(reached: ReachedScopes, key: string, { until }: TickRange): void {
+  reached.set(key, reached.get(key) === true || until === Infinity);
+}
+
+function describeGaps(label: string, states: readonly RecordState<{ tick: number }>[]): string[] {
+  return states.flatMap(({ end }, i) => {
+    const next = states[i + 1]?.record.tick;
+    if (end === undefined || end.isDeleted || end.tick === next) return [];
+    return [
+      `The history of ${label} has a gap from clock ${end.tick}${next === undefined ? ' on' : ` to ${next}`}.`,
+    ];
+  });
+}
+
+/** Collects the ancestors that a collection had while the minion was a member. */
+function createAncestorCollector(store: Store) {
+  const cache = new Map<string, readonly RecordState<CollectionRecord>[]>();
+  const visited = new Set<string>();
+  const reached: ReachedScopes = new Map();
+  const gaps: string[] = [];
+  const readStates = async (id: string) => {
+    const states = cache.get(id) ?? (await store.readStates('collections', id));
+    if (!cache.has(id)) gaps.push(...describeGaps(`collection ${id}`, states));
+    cache.set(id, states);
+    return states;
+  };
+  const addWithAncestors = async (id: string, within: TickRange): Promise<void> => {
+    const key = `${id} ${within.from} ${within.until}`;
+    if (visited.has(key)) return;
+    visited.add(key);
+    markReached(reached, id, within);
+    for (const { record, span } of findOverlappingStates(await readStates(id), within))
+      if (record.parentId !== undefined) await addWithAncestors(record.parentId, span);
+  };
+  return { reached, gaps, readStates, addWithAncestors };
+}
+
+/** Drops hidden pillars that no visible pillar refers to. Per-minion generated values are kept. */
+function filterDelivered(
+  pillars: ReadonlyMap<PillarRecord, ExposureReason>,
+): Map<PillarRecord, ExposureReason> {
+  const isHidden = ({ value }: PillarRecord) =>
+    readOutline(value)?.hidden === true && !readOutline(value)?.generated;
+  const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);
+  const delivered = new Map([...pillars].filter(([pillar]) => !isHidden(pillar)));
+  // The loop also visits the entries that it adds.
+  for (const { value } of delivered.keys()) {
+    for (const name of readOutline(value)?.refersTo ?? [])
+      for (const pillar of hidden.get(name) ?? []) delivered.set(pillar, 'referred');
+  }
+  return delivered;
+}

@@ -1,0 +1,37 @@
+import { removeEndedProposals } from '../approvals/cleanup.ts';
+import { createHistoryRetention } from '../estate/retention.ts';
+import { defineLeases, expiryJobs, upkeepJobs } from '../jobs.ts';
+import { createRewrapWorker } from '../secrets/rewrap/worker.ts';
+import type { BaseContext } from './base.ts';
+import type { EstateFeature } from './estate.ts';
+
+/** Adds the jobs that trim the history, rewrap secrets and remove expired records. */
+export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeature) {
+  const { config, store, jobStore, kms, auditor, telemetry, jobs } = base;
+  const retention = createHistoryRetention(
+    {
+      keepVersions: config.historyKeepVersions,
+      keepDays: config.historyKeepDays,
+      runMs: config.historyRunMs,
+    },
+    {
+      store,
+      auditor,
+      dateGuard: base.dateGuard,
+      telemetry,
+      lease: defineLeases(store, config).retention,
+      // Only log a failure, because MongoDB's role may predate the right to remove proposals.
+      removeProposals: (beforeMs, signal): Promise<void> =>
+        removeEndedProposals(estate, beforeMs, signal).catch((error) =>
+          telemetry.jobFailed('trimHistory', error),
+        ),
+    },
+  );
+  const rewrap = createRewrapWorker(
+    { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
+    { store, kms, auditor, telemetry, wake: (): void => jobs.wake('rewrapValues') },
+  );
+  jobs.add(upkeepJobs({ ...base, store: jobStore, estate, retention, rewrap }));
+  jobs.add(expiryJobs(config, { ...base, estate }));
+  return { retention, rewrap };
+}

@@ -1,0 +1,35 @@
+import type { Auditor } from '@colonnade/audit';
+import { createRoute, type Route } from '@colonnade/bus';
+import { estateGenerate, LIMITS, masterSubject } from '@colonnade/contracts';
+import type { KeySet } from '@colonnade/identity';
+import type { Estate } from '../estate/estate.ts';
+import { createMasterCheck } from '../minions/register-minion.ts';
+import { findMinionSlots } from './find-slots.ts';
+import { type GenerateDeps, generateAudited, isRaceError } from './generate-values.ts';
+
+const NO_SLOT =
+  'it is generated only for a registered minion, from a recipe in its own collections or environments';
+
+/** The bus endpoint that a merger calls to generate a minion's missing values. It never replaces a value. */
+export function createGenerateRoute(
+  deps: GenerateDeps & { estate: Estate; keys: KeySet; auditor: Auditor },
+): Route {
+  const { store } = deps.estate;
+  const checkMaster = createMasterCheck(store, deps.keys);
+  return createRoute(estateGenerate, async ({ token, master, minion_id: id, names }, call) => {
+    await checkMaster(token, master);
+    const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], names))).flat();
+    const refused = names
+      .filter((name) => !slots.some(({ place }) => place.name === name))
+      .map((name) => ({ name, reason: NO_SLOT }));
+    const missing = slots.filter(({ stored }) => stored === undefined);
+    while (missing.length > 0) {
+      const batch = missing.splice(0, LIMITS.batchPillars);
+      for (const [{ place }, error] of await generateAudited(deps, batch, call, masterSubject(master))) {
+        if (error.retryable) throw error;
+        if (!isRaceError(error)) refused.push({ name: place.name, reason: error.message });
+      }
+    }
+    return { refused };
+  });
+}

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Mutation } from '@colonnade/estate-store';
+import type { JobRound } from '@colonnade/service-kit/jobs';
+import { mockClocks } from '../../../../test/support/mock-clocks.ts';
+import {
+  buildPasswordRecipe,
+  createPillar,
+  openTestEstate,
+  putCollection,
+  putMasterEnvs,
+  putMinion,
+} from '../../test/narrow-estate.ts';
+import { createValueGenerator } from './generator.ts';
+import type { GeneratorPassDeps } from './generator-pass.ts';
+
+test('after a write to a collection or minion, the generator looks only at the minions that have it', async (t) => {
+  mockClocks(t);
+  await using estate = await openTestEstate();
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    ...['eu', 'idle'].map((id) => putCollection(id, undefined, 'absent')),
+    putCollection('web', 'eu', 'absent'),
+    putMinion('a.example', ['web'], 'absent'),
+    putMinion('b.example', [], 'absent'),
+    createPillar('idle', 'word', buildPasswordRecipe()),
+  ]);
+  const snapshot = t.mock.method(estate.store, 'snapshot');
+  const generator = createValueGenerator(estate.store, {} as GeneratorPassDeps, { isSetBack: () => false });
+  const listScannedAfter = async (...mutations: Mutation[]) => {
+    if (mutations.length > 0) await estate.write(mutations);
+    generator.onMutations(mutations);
+    snapshot.mock.resetCalls();
+    t.mock.timers.tick(60_000);
+    while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRound);
+    const scopes = snapshot.mock.calls.flatMap((call) => call.arguments[0].scopes);
+    return scopes.flatMap((scope) => /^minion_id:(.)/u.exec(scope)?.[1] ?? []).join();
+  };
+  const copy = (scope: string) => createPillar(scope, 'copy', { '!ref': 'word' });
+  const ownCopy = copy('b.example');
+  assert.equal(await listScannedAfter(), 'a,b');
+  assert.equal(await listScannedAfter(copy('eu')), 'a');
+  assert.equal(await listScannedAfter(ownCopy), 'b');
+  assert.equal(
+    await listScannedAfter({ kind: 'pillar.delete', pid: ownCopy.record.pid, expectTick: undefined }),
+    'b',
+  );
+  assert.equal(await listScannedAfter(createPillar('idle', 'other', buildPasswordRecipe())), '');
+  assert.equal(await listScannedAfter(copy('base')), 'a,b');
+});

@@ -1,0 +1,73 @@
+import { type Authority, type CallContext, ColonnadeError, restartCall } from '@colonnade/contracts';
+import type { Principal } from '../auth/authenticate.ts';
+import { type Estate, iterateRows } from '../estate/estate.ts';
+import type { Kms } from '../kms/kms.ts';
+import { findAllSlots } from './find-slots.ts';
+import type { ValueGenerator } from './generator.ts';
+import { describeSlot, type GeneratedSlot, hasOutdatedBundle, listRecipeSources } from './slots.ts';
+
+export type RotationDeps = {
+  estate: Estate;
+  kms: Kms;
+  generator: ValueGenerator;
+  config: { requestBudgetMs: number };
+};
+
+/**
+ * @returns the CA's current rotation step
+ * @throws ColonnadeError `not_found` | `conflict`
+ */
+export async function requireRotatable(
+  { estate, kms, generator }: RotationDeps,
+  name: string,
+  call: CallContext,
+): Promise<number> {
+  const authority = (await kms.listAuthorities(call)).find((candidate) => candidate.name === name);
+  if (authority === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+  const staleSlot = await findStaleCertificate(estate.store, authority);
+  if (staleSlot === undefined) return authority.step;
+  generator.requestFullPass();
+  const advice = 'try again later; "colonnade health" shows certificates that cannot be issued';
+  throw new ColonnadeError('conflict', `the last step has not reached ${describeSlot(staleSlot)}: ${advice}`);
+}
+
+/**
+ * Advances the CA to its next rotation step.
+ * @throws ColonnadeError from crypto-kms
+ */
+export async function rotateAuthority(
+  { kms, generator, config }: RotationDeps,
+  principal: Principal,
+  current: { name: string; step: number },
+  call: CallContext,
+): Promise<Authority> {
+  // Restart the deadline, because in a large estate the preceding search can use it up.
+  const next = await kms.rotateAuthority(principal, current, restartCall(config.requestBudgetMs, call));
+  generator.requestFullPass();
+  return next;
+}
+
+/** Finds the pillarenvs that contain a certificate recipe for this CA. */
+export async function findScopesOfAuthority(store: Estate['store'], name: string): Promise<string[]> {
+  const scopes = new Set<string>();
+  for await (const pillar of iterateRows((page) => store.listOutlines(page)))
+    if (listRecipeSources(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))
+      scopes.add(pillar.pillarenv);
+  return [...scopes];
+}
+
+/**
+ * Finds a certificate that still has an older bundle from this CA, and that the next rotation step would cut off from
+ * its peers.
+ */
+async function findStaleCertificate(store: Estate['store'], { name, bundle }: Authority) {
+  const isBehind = (slot: GeneratedSlot) => {
+    const { recipe } = slot.source;
+    return recipe.type === 'certificate' && recipe.ca === name && hasOutdatedBundle(slot, bundle);
+  };
+  for await (const slots of findAllSlots(store)) {
+    const staleSlot = slots.find(isBehind);
+    if (staleSlot !== undefined) return staleSlot;
+  }
+  return undefined;
+}

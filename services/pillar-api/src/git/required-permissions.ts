@@ -1,0 +1,94 @@
+// Names the permissions that an apply will need. A person's plan doesn't fail without them, because someone else may
+// apply it.
+
+import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contracts';
+import type { ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { findDenial } from '../auth/rights.ts';
+import { toRecordChange } from '../bulk/planned-record.ts';
+import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
+import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
+import type { ComparisonContext, FileDifference } from './comparison.ts';
+import { canJobsApply, toEditorPrincipal, withPermissions } from './rights.ts';
+import { describeSecretLocation } from './secret-origins.ts';
+
+type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
+
+const MAX_NEEDS = 20;
+const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
+  ['pillar:salt-control', () => ' controls Salt, so it needs the permission pillar:salt-control'],
+  ['secret:reveal', ({ message }) => `: ${message}`],
+];
+
+/**
+ * Lists the permissions beyond an editor's, and any that `applier` lacks.
+ * @param applier the caller, with the permissions that their own apply would have
+ */
+export async function findRequiredPermissions(
+  deps: SecretPlacementDeps,
+  applier: Principal,
+  differences: readonly FileDifference[],
+): Promise<RequiredPermission[]> {
+  const needs: RequiredPermission[] = [];
+  const add = (permission: Permission, isMissing: boolean, reason: string) => {
+    const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
+    needs.push({ permission, missing: isMissing, detail: `${reason}.${advice}` });
+  };
+  if (differences.length > 0 && !applier.access.estateWide.has('pillar:write'))
+    add('pillar:write', true, 'An apply needs the permission pillar:write for the whole estate');
+  const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
+  if (moves.length > 0) needs.push(buildMoveRequirement(moves.some(({ waits }) => waits)));
+
+  const editor = toEditorPrincipal(applier);
+  for (const { scope, pillar, planned, assembly } of differences) {
+    if (pillar === undefined || needs.length >= MAX_NEEDS) continue;
+    const record = { ...toRecordChange(planned), isRestored: false, deferred: assembly?.move?.step };
+    const findDenialFor = (principal: Principal) =>
+      findDenial(() => authorizeRecordChange(deps, principal, 'git', record));
+    if ((await findDenialFor(editor)) === undefined) continue;
+    const location = describeSecretLocation({ scope, name: pillar.name }, []);
+    for (const [permission, explain] of BEYOND_EDITOR) {
+      const otherPermissions = PERMISSIONS.filter((other) => other !== permission);
+      const denial = await findDenialFor(withPermissions(editor, otherPermissions));
+      if (denial === undefined) continue;
+      add(
+        permission,
+        (await findDenialFor(withPermissions(applier, otherPermissions))) !== undefined,
+        location + explain(denial),
+      );
+    }
+  }
+  return needs;
+}
+
+/**
+ * Returns the protections with the approvals that an apply will really need. CI passes a protection only if it can
+ * finish every move by itself, and otherwise its proposal needs an extra approval.
+ */
+export function predictApprovals(
+  protections: readonly ProtectionRecord[],
+  { identity }: Principal,
+  repository: RepositoryRecord | undefined,
+  { differences, notes }: Pick<ComparisonContext, 'differences' | 'notes'>,
+): ProtectionRecord[] {
+  if (!canJobsApply(repository)) return [...protections];
+  const isJob = identity?.kind === 'ci';
+  const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
+  const jobNeedsProposal = moves.some(({ waits, step }) =>
+    isJob ? waits : step.sources.length > 0 || !canJobsApply(repository, 'secret:reveal'),
+  );
+  if (jobNeedsProposal && !isJob && protections.length > 0)
+    notes.push('CI cannot finish a move, so its apply would become a proposal that needs one more approval.');
+  return protections.map((protection) => {
+    if (protection.via === repository?.id && !jobNeedsProposal) return protection;
+    return { ...protection, via: undefined, approvals: protection.approvals + (isJob ? 1 : 0) };
+  });
+}
+
+function buildMoveRequirement(needsProposal: boolean): RequiredPermission {
+  const advice = needsProposal
+    ? ' Your apply will become a proposal (exit code 9), which a person with that permission must apply.'
+    : '';
+  const detail = `Moving a secret needs the permission secret:reveal for the whole estate.${advice}`;
+  return { permission: 'secret:reveal', missing: needsProposal, detail };
+}

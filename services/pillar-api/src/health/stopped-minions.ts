@@ -1,0 +1,115 @@
+// Finds the minions that a stop of an export applies to, whether or not they have asked for a pillar yet.
+import { collectionEnv, isStopName, MERGE_OPTIONS_PILLAR, minionEnv, parseEnv } from '@colonnade/contracts';
+import {
+  type ChangeKey,
+  type Clock,
+  type EstateStore,
+  type EstateView,
+  type PillarRecord,
+  splitMinionKey,
+} from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  BASE_ENV,
+  createCollectionTree,
+  describeStop,
+  isHiddenKey,
+  isStopActive,
+  listStops,
+  mergeScopes,
+  resolveScopes,
+  toLayeredKeys,
+} from '@colonnade/merge';
+import { coalesceCalls } from '@colonnade/service-kit';
+import { batchKeys } from '../effects/key-batches.ts';
+import { memoizeByCollections } from '../estate/collection-index.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { findMastersWithStops } from '../minions/unplaced.ts';
+
+/** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
+export type StoppedMinion = { minion: string; reason: string; isPartial: boolean };
+type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
+
+/** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
+export function createStoppedMinionFinder({ store }: { store: EstateStore }): () => Promise<StoppedMinion[]> {
+  let last: { clock: Clock; sharedStops: SharedStops; stopped: StoppedMinion[] } | undefined;
+  return coalesceCalls(async () => {
+    if (findMastersWithStops(await store.listCollections()).length === 0) return [];
+    const { clock, changed } = await readChanges(store, last?.clock);
+    await using view = await store.openView();
+    const keys = changed === 'all' ? undefined : changed.map(toMinionKey);
+    const sharedStops =
+      last && keys?.includes(undefined) === false ? last.sharedStops : await readSharedStops(view);
+    const previous = keys && last?.sharedStops.version === sharedStops.version ? last.stopped : undefined;
+    const keysToCheck = new Set(sharedStops.isEmpty ? [] : previous ? keys : await view.pickMinionKeys({}));
+    const stopped = previous?.filter(({ minion }) => !keysToCheck.has(minion)) ?? [];
+    for await (const batch of batchKeys([...keysToCheck].filter((key) => key !== undefined)))
+      stopped.push(...(await findStopped(view, sharedStops, batch)));
+    last = { clock, sharedStops, stopped };
+    return stopped;
+  });
+}
+
+/** Returns undefined for a change that may concern more than one minion. */
+function toMinionKey(key: ChangeKey): string | undefined {
+  const rest = key.slice(key.indexOf(':') + 1);
+  if (/^(?:minion|inventory):/u.test(key)) return formatMinionKey(splitMinionKey(rest));
+  const env = key.startsWith('scope:') ? parseEnv(rest) : undefined;
+  return env?.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : undefined;
+}
+
+/** Reads the shared pillars that set or lift a stop. */
+async function readSharedStops(view: EstateView) {
+  const collections = await view.listCollections();
+  const scopes = [BASE_ENV, ...collections.map(({ id, owner }) => collectionEnv(id, owner))];
+  const pick = async (filter: { name: string[] } | { isSecret: true }) =>
+    (
+      await Array.fromAsync(batchKeys(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...filter }))
+    ).flat();
+  const stops = (await pick({ isSecret: true })).filter(({ name }) => isStopName(name));
+  const required = stops.flatMap(listStops).flatMap(({ keys }) => keys[1] ?? []);
+  const names = [...new Set([MERGE_OPTIONS_PILLAR, ...stops.map(({ name }) => name), ...required])];
+  const pillars = await pick({ name: names });
+  const parents = collections.flatMap(({ id, parentId }) => (parentId ? [id, parentId] : []));
+  const version = JSON.stringify([parents, pillars.map(({ pid, tick }) => [pid, tick])]);
+  return { isEmpty: stops.length === 0, names, version, shared: groupByScope(pillars) };
+}
+
+const getTree = memoizeByCollections((collections) => createCollectionTree(collections));
+
+async function findStopped(
+  view: EstateView,
+  { names, shared }: SharedStops,
+  keys: readonly string[],
+): Promise<StoppedMinion[]> {
+  const minions = [...(await view.pickMinions(keys)).values()].filter((minion) => minion !== undefined);
+  const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
+  const ownPillars = groupByScope(await view.pickPillars({ pillarenv, name: names }));
+  const tree = getTree(await view.listCollections());
+  return minions.flatMap((minion) => {
+    const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
+    const mergedKeys = toLayeredKeys(
+      mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
+    );
+    return mergedKeys.flatMap((key) =>
+      (isStopName(key.name) && key.layers.every((layer) => listStops(layer).length > 0)
+        ? key.layers.slice(-1)
+        : []
+      )
+        .flatMap(listStops)
+        .filter((stop) =>
+          isStopActive(stop, (name) => mergedKeys.find((candidate) => candidate.name === name)),
+        )
+        .map((stop) => ({
+          minion: formatMinionKey(minion),
+          reason: describeStop(stop),
+          isPartial: isHiddenKey(key),
+        })),
+    );
+  });
+}
+
+function groupByScope(pillars: readonly PillarRecord[]): Map<string, PillarRecord[]> {
+  return Map.groupBy(pillars, ({ pillarenv }) => pillarenv);
+}

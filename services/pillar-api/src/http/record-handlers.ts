@@ -1,0 +1,131 @@
+import { ColonnadeError, missingRecordOptions, type ScopeTarget } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import type { Principal } from '../auth/authenticate.ts';
+import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
+import { checkIfMatch, requireIfMatch } from './etag.ts';
+import { encodeCursor, fillPage, parsePageOptions, type RowPage } from './pagination.ts';
+import type { HandlerInput, HandlerResult } from './route.ts';
+
+/** A kind of record that the API lists, shows, changes and deletes. */
+type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
+  /** The noun for error messages, such as `service` in "there is no such service". */
+  noun: string;
+  find: (params: P) => Promise<R | undefined>;
+  view: (record: R, incarnation: string) => V;
+  /**
+   * The target that scoped roles are checked against. If omitted, the caller needs the permission for the whole estate.
+   */
+  target?: (record: R) => ScopeTarget;
+  /**
+   * Checks any extra permissions that a change needs.
+   * @throws ColonnadeError `forbidden`
+   */
+  checkChange?: (principal: Principal, record: R) => void;
+  /**
+   * For records that may be large: returns the cursor after a record, and the part of the record that counts toward the
+   * page size.
+   */
+  large?: { getCursor: (record: R) => string; getSizedValue: (record: R) => Value };
+};
+
+type RecordRequest<P> = Pick<
+  HandlerInput<P, unknown, unknown>,
+  'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
+>;
+type RecordChangeRequest<P> = RecordRequest<P> & Pick<ChangeRequest, 'actor'>;
+/** A change without its actor, which comes from the request. */
+export type ChangeDraft = Omit<ChangeRequest, 'actor'>;
+type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'permission'>;
+type PageQuery = Parameters<typeof parsePageOptions>[0];
+type PageReader<R> = (
+  options: { after: string | undefined; limit: number },
+  isVisible: (record: R) => boolean,
+) => Promise<RowPage<R, string>>;
+
+/** Shared permission checks, ETag handling and paging for the handlers of every kind of record. */
+export function createRecordHandlers<P, R extends { tick: number }, V extends { etag: string }>(
+  estate: Estate,
+  { noun, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
+) {
+  /** @throws ColonnadeError `not_found` | `forbidden` */
+  const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
+    const record = await read(params);
+    if (record === undefined)
+      throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordOptions(noun));
+    if (target !== undefined) await requirePermissionOn(principal, permission, target(record));
+    return record;
+  };
+  /**
+   * Finds the record and checks it against If-Match.
+   * @throws ColonnadeError the errors of `find` | `precondition_required` | `precondition_failed`
+   */
+  const findToChange = async (input: RecordRequest<P>): Promise<R> => {
+    // Without `ifMatch`, the OpenAPI document and the CLI would not know that the header is required.
+    if (!input.needsIfMatch) throw new ColonnadeError('internal', 'the operation must declare `ifMatch`');
+    requireIfMatch(input.conditions);
+    const record = await find(input);
+    checkChange?.(input.principal, record);
+    checkIfMatch(input.conditions, view(record, await estate.incarnation()).etag);
+    return record;
+  };
+  /** Returns a page of the records that the caller may see. */
+  const page = async (
+    { principal, permission }: Caller,
+    query: PageQuery,
+    readPage: PageReader<R>,
+  ): Promise<HandlerResult<{ items: V[]; next_cursor: string | null }>> => {
+    const select = target === undefined ? undefined : await createPermissionFilter(principal, permission);
+    const isVisible = (record: R) => target === undefined || select?.(target(record)) === true;
+    const options = parsePageOptions(query);
+    const { rows, next } =
+      large === undefined
+        ? await readPage(options, isVisible)
+        : await fillPage(
+            options,
+            (chunk) => readPage(chunk, isVisible),
+            isVisible,
+            large.getCursor,
+            large.getSizedValue,
+          );
+    const incarnation = await estate.incarnation();
+    const items = rows.filter(isVisible).map((record) => view(record, incarnation));
+    return { body: { items, next_cursor: encodeCursor(next) } };
+  };
+  return {
+    find,
+    findToChange,
+    page,
+    get: async (input: RecordRequest<P>): Promise<HandlerResult<V>> => {
+      return { body: view(await find(input), await estate.incarnation()) };
+    },
+    list: (readPage: PageReader<R>) => (input: Caller & { query: PageQuery }) =>
+      page(input, input.query, readPage),
+    /** @param buildChange returns the updated record and the change to write */
+    change:
+      <I extends RecordChangeRequest<P>>(
+        buildChange: (before: R, input: I) => Promise<ChangeDraft & { record: Omit<R, 'tick'> }>,
+      ) =>
+      async (input: I): Promise<HandlerResult<V> & { warnings: readonly string[] }> => {
+        const { record, ...drafts } = await buildChange(await findToChange(input), input);
+        const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...drafts });
+        const metadata = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
+        return { body: view({ ...record, ...metadata } as unknown as R, clock.incarnation), warnings };
+      },
+    /** @param mapError turns a failed write into the client's error */
+    remove:
+      <I extends RecordChangeRequest<P>>(
+        write: (record: R, input: I) => Promise<ChangeDraft>,
+        mapError = (error: unknown, _record: R): unknown => error,
+      ) =>
+      async (input: I): Promise<HandlerResult<undefined>> => {
+        const record = await findToChange(input);
+        const drafts = await write(record, input);
+        await estate.submit({ actor: input.actor, ...drafts }).catch((error) => {
+          throw mapError(error, record);
+        });
+        return {};
+      },
+  };
+}

@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { findRuleWarnings } from './rule-warnings.ts';
+
+test('the search for a field stops reading inventories when its time is up', async () => {
+  const controller = new AbortController();
+  let pages = 0;
+  const listInventories = async () => {
+    pages += 1;
+    controller.abort();
+    return { rows: [], next: pages < 3 ? 'more' : undefined };
+  };
+  const rules = [{ id: 'web', conditions: [{ field: 'hostname', op: 'exists' }] }] as const;
+  await assert.rejects(findRuleWarnings({ listInventories }, rules, [], controller.signal), {
+    name: 'AbortError',
+  });
+  assert.equal(pages, 1);
+});

@@ -1,0 +1,92 @@
+// The steps after a commit. The change is already stored, so nothing here may fail the request.
+import { AUDIT_AUTHOR, AUDIT_PROPOSAL } from '@colonnade/contracts';
+import type { Mutation } from '@colonnade/estate-store';
+import { annotateAudit, getCurrentAnnotation, recordAuditResult } from '../estate/audit-annotations.ts';
+import { recordAuditChange, toAuditChange } from '../estate/audit-changes.ts';
+import type { Estate } from '../estate/estate.ts';
+import {
+  type ChangeOutcome,
+  type ChangeRequest,
+  filterByKind,
+  type RecordChange,
+} from '../estate/pipeline-types.ts';
+import { findChangedMinions } from '../minions/membership/candidates.ts';
+import { reconcileMemberships, reconcileMinion } from '../minions/membership/reconcile.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { ENTRY_POINTS } from './entry-points.ts';
+import { withRuleMemberships } from './evaluate.ts';
+
+export type AfterCommitDeps = {
+  /** Wakes the jobs. A bulk change does not list all of its mutations. */
+  onWritten(mutations: readonly Mutation[], isBulk: boolean): void;
+  /** Asks the background job to finish updating rule-based memberships. */
+  onReconcileFailed(): void;
+};
+
+const PROPOSAL_AUDIT_KINDS = new Set([
+  'collection',
+  'inventory',
+  'master',
+  'minion',
+  'protection',
+  'repository',
+  'schema',
+]);
+
+export async function runAfterCommit(
+  deps: AfterCommitDeps,
+  estate: Estate,
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
+): Promise<void> {
+  deps.onWritten(change.bulk ? [] : withRuleMemberships(outcome).mutations, change.bulk !== undefined);
+  if (!ENTRY_POINTS[change.door].isAutomatic) recordWriteResult(change);
+  auditChanges(change, outcome);
+  await reconcile(estate, change, outcome).catch(deps.onReconcileFailed);
+}
+
+function recordWriteResult({ actor, proposal }: ChangeRequest): void {
+  if (proposal !== undefined) annotateAudit({ [AUDIT_AUTHOR]: actor.name });
+  // An emergency write that overrode nothing leaves no record, and counts as an ordinary write.
+  const isEmergency = actor.way === 'emergency' && getCurrentAnnotation(AUDIT_PROPOSAL) !== undefined;
+  recordAuditResult(proposal !== undefined ? 'applied' : isEmergency ? 'emergency' : 'written');
+}
+
+function auditChanges({ bulk, proposal }: ChangeRequest, { records }: ChangeOutcome): void {
+  // A direct request names any other record itself, while one that applies a proposal names only the proposal.
+  const others = proposal === undefined ? [] : records.filter(({ kind }) => PROPOSAL_AUDIT_KINDS.has(kind));
+  const audited =
+    bulk?.audited ??
+    [...filterByKind(records, 'pillar'), ...others].flatMap((record) => toAuditChange(record) ?? []);
+  for (const entry of audited) recordAuditChange(entry);
+}
+
+/** Reconciles memberships, because a rule and a minion that were written concurrently may have missed each other. */
+async function reconcile(
+  estate: Estate,
+  { actor, bulk }: ChangeRequest,
+  outcome: ChangeOutcome,
+): Promise<void> {
+  const canAffectMemberships = ({ kind }: RecordChange) =>
+    ['minion', 'inventory', 'collection'].includes(kind);
+  if (bulk && (outcome.matchedAt !== undefined || outcome.records.some(canAffectMemberships)))
+    return void (await reconcileMemberships(estate, actor.name));
+  if (outcome.matchedAt !== undefined)
+    return void (await reconcileMemberships(estate, actor.name, await findMinionsToRecheck(estate, outcome)));
+  for (const { kind, after } of outcome.records)
+    if ((kind === 'minion' || kind === 'inventory') && after !== undefined)
+      await reconcileMinion(estate, after.master, after.id, actor.name);
+}
+
+/**
+ * Returns the minions that have changed since a rule was matched against them, and those that it moves, which the commit
+ * may have deferred. Undefined stands for all minions.
+ */
+async function findMinionsToRecheck(
+  { store }: Estate,
+  { matchedAt, ruled }: ChangeOutcome,
+): Promise<string[] | undefined> {
+  const changedKeys = await findChangedMinions(store, matchedAt);
+  const movedKeys = ruled.records.map(({ master = '', id }) => formatMinionKey({ master, id }));
+  return changedKeys && [...new Set([...changedKeys, ...movedKeys])];
+}

@@ -1,0 +1,78 @@
+// Takes a checked change through the gate and the deletion hooks to its commit.
+import type { EstateStore, ProtectionClearance } from '@colonnade/estate-store';
+import type { CommittedWrite } from '../estate/estate.ts';
+import { waitForTrialWrite } from '../estate/held-writes.ts';
+import {
+  type ApprovalGate,
+  type ChangeOutcome,
+  type ChangeRequest,
+  type EstateWrite,
+  filterByKind,
+} from '../estate/pipeline-types.ts';
+import type { MinionLifecycle } from '../minions/lifecycle.ts';
+import { commitChange } from './commit.ts';
+import { ENTRY_POINTS } from './entry-points.ts';
+import { describeSkippedChecks } from './evaluate.ts';
+
+export type GatedCommitDeps = Parameters<typeof describeSkippedChecks>[0] & {
+  store: EstateStore;
+  lifecycle: MinionLifecycle;
+};
+
+/** Returns the function that commits the attempts of one change, for which the hooks run only once. */
+export function createGatedCommit(
+  deps: GatedCommitDeps,
+  gate: ApprovalGate,
+): (change: ChangeRequest, outcome: ChangeOutcome) => Promise<CommittedWrite> {
+  let haveHooksRun = false;
+  return (change, outcome) => {
+    const { door, actor, bulk, proposal } = change;
+    const write = async (clearance: ProtectionClearance, extraWrite?: EstateWrite) => {
+      if (!clearance.isTrial && !haveHooksRun)
+        haveHooksRun = await runDeletionHooks(deps, change, outcome, clearance);
+      return await commitChange(deps.store, change, outcome, clearance, extraWrite);
+    };
+    if (ENTRY_POINTS[door].isAutomatic) return write({ isAutomatic: true });
+    if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
+    // Leave rule-based memberships out of a proposal, because they are recomputed when it is applied.
+    const { mutations, events, isForced, records } = outcome;
+    const offer =
+      bulk?.offer ?? (() => ({ content: { mutations, events, door, isForced }, records, more: 0 }));
+    return gate({
+      actor,
+      offer,
+      findSkipped: () => describeSkippedChecks(deps, change, outcome),
+      commit: write,
+    });
+  };
+}
+
+/** Runs the commit in the store, and rolls it back. */
+export function runTrialCommit(
+  store: EstateStore,
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
+  clearance: ProtectionClearance,
+) {
+  return waitForTrialWrite(commitChange(store, change, outcome, { ...clearance, isTrial: true }));
+}
+
+/**
+ * A hook may drain a host, so run hooks only for a deletion that would otherwise succeed. A move is not a deletion.
+ * @returns whether the hooks have run
+ */
+async function runDeletionHooks(
+  { store, lifecycle }: GatedCommitDeps,
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
+  clearance: ProtectionClearance,
+): Promise<boolean> {
+  const { request } = change.actor;
+  const minion = filterByKind(outcome.records, 'minion').find(({ after }) => after === undefined)?.before;
+  if (minion === undefined || request === undefined) return false;
+  if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return false;
+  const trial = await runTrialCommit(store, change, outcome, clearance);
+  if (trial.protections.length > 0) throw trial;
+  await lifecycle.beforeDeletion(minion, request.principal.sub, request.call);
+  return true;
+}

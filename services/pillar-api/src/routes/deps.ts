@@ -1,0 +1,88 @@
+import type { Bus } from '@colonnade/bus';
+import { type CallContext, restartCall } from '@colonnade/contracts';
+import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
+import type { OidcVerifier } from '../auth/oidc.ts';
+import type { SignInSetup } from '../auth/sign-in-setup.ts';
+import type { PillarApiConfig } from '../config.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { ChangeStreams } from '../estate/live-feed/change-streams.ts';
+import type { HistoryRetention } from '../estate/retention.ts';
+import type { ValueGenerator } from '../generated-values/generator.ts';
+import type { HealthExaminer } from '../health/examine.ts';
+import type { Idempotency } from '../http/idempotency.ts';
+import type { Kms } from '../kms/kms.ts';
+import type { StateEvidence } from '../minions/states/evidence.ts';
+import type { SchemaEngine } from '../schemas/schema-engine.ts';
+import type { RewrapWorker } from '../secrets/rewrap/worker.ts';
+import type { EventPacer } from '../service-events/pace.ts';
+import type { StreamCapacity } from '../service-events/stream-capacity.ts';
+import type { Subscriptions } from '../subscriptions/exchange.ts';
+import type { TaskIdentities } from '../tasks/task-identities.ts';
+import type { Telemetry } from '../telemetry.ts';
+
+/** The dependencies of the routes. Each group of routes takes the ones it needs. */
+export type RouteDeps = SignInSetup & {
+  estate: Estate;
+  kms: Kms;
+  dateGuard: DateWatch;
+  bus: Pick<
+    Bus,
+    | 'request'
+    | 'publishDurable'
+    | 'isConnected'
+    | 'sharedFiles'
+    | 'readStream'
+    | 'readStreamBounds'
+    | 'listServices'
+  >;
+  /** The rate limit on the events that each service publishes. */
+  eventRates: RateLimiter;
+  /** The rate limit on all other requests. */
+  rates: RateLimiter;
+  subscriptions: Subscriptions;
+  streamCapacity: StreamCapacity;
+  pace: EventPacer;
+  telemetry: Pick<
+    Telemetry,
+    'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'
+  >;
+  idempotency: Idempotency;
+  retention: HistoryRetention;
+  rewrap: RewrapWorker;
+  generator: ValueGenerator;
+  /** Undefined if no issuer is configured. */
+  oidc: OidcVerifier | undefined;
+  changes: ChangeStreams;
+  config: Pick<
+    PillarApiConfig,
+    | 'masterSilenceS'
+    | 'compatibility'
+    | 'requestsPerMinute'
+    | 'requestsBurst'
+    | 'denialsPerMinute'
+    | 'eventsPerMinute'
+    | 'exchangeUrl'
+    | 'inboxEvents'
+    | 'requestBudgetMs'
+    | 'redisUsersDir'
+    | 'bridgePublicKey'
+    | 'store'
+    | 'oidcMaxTokenAgeS'
+    | 'mongodbImportMaxMib'
+  >;
+  schemas: SchemaEngine;
+  eventSchemas: SchemaEngine;
+  examine: HealthExaminer;
+  evidence: StateEvidence;
+  references: ReferenceCache;
+  identities: TaskIdentities;
+};
+
+/** An import or plan outlasts a request's time budget, so each of its calls to another service gets a fresh budget. */
+export function buildBulkDeps(deps: RouteDeps, call: CallContext) {
+  const { requestBudgetMs, store, mongodbImportMaxMib } = deps.config;
+  const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;
+  return { ...deps, maxMib, newCall: () => restartCall(requestBudgetMs, call) };
+}

@@ -1,0 +1,2 @@
+// Runs the long test on MongoDB.
+import './protection-bypass.long.test.ts';

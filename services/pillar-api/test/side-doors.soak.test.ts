@@ -1,2 +1,0 @@
-// Runs the long test on MongoDB.
-import './side-doors.long.test.ts';

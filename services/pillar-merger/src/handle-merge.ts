@@ -1,0 +1,248 @@
+import type { MergeRecord } from '@colonnade/audit';
+import {
+  type CallContext,
+  ColonnadeError,
+  type ErrorCode,
+  type estateRegisterMinion,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import type { EstateView } from '@colonnade/merge';
+import {
+  buildMinionFacts,
+  buildPillar,
+  type MergePlan,
+  type PillarenvPolicy,
+  planMerge,
+  selectNeededKeys,
+  toLayeredKeys,
+  withPolicies,
+} from '@colonnade/merge';
+import type { Value, ValueObject } from '@colonnade/value';
+import type { z } from 'zod';
+import type { OpenFromBundles } from './bundles/open.ts';
+import { decryptSecrets, listSecretRecords, type RequestDecryption } from './decrypt-secrets.ts';
+import type { EstateCache } from './estate-cache.ts';
+import { type CachedView, estimateMergeBytes } from './estate-view.ts';
+import { planWithGenerated, type RequestGeneratedValues } from './generated-values.ts';
+import { readGrains } from './read-grains.ts';
+import { type FetchAcceptedPillar, fetchAcceptedKeys, shouldServeGeneration } from './serve-generation.ts';
+import type { VerifyToken } from './verify-token.ts';
+
+export type MergeRequest = {
+  token: string;
+  master: string;
+  minionId: string;
+  pillarenv: string;
+  /** If false, an unknown minion gets the pillar of a new minion without being registered. */
+  register?: boolean | undefined;
+  /** The digest of the inventory that the pillar must follow. */
+  inventory?: string | undefined;
+  /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
+  receivedAtMs: number;
+};
+export type MergeResult = {
+  clock: number;
+  pillar: { readonly [name: string]: Value };
+  /** The names of the values that contain markers for numeric keys, bytes or large integers. */
+  marked?: readonly string[];
+  /** The minion's collections and their ancestors. */
+  collections?: string[];
+  /** The generation that the pillar comes from, if the master serves generations. */
+  generation?: string;
+};
+
+export type MergeDeps = {
+  estate: Pick<EstateCache, 'read'>;
+  verifyToken: VerifyToken;
+  openFromBundles: OpenFromBundles;
+  requestDecryption: RequestDecryption;
+  fetchAcceptedPillar: FetchAcceptedPillar;
+  requestGeneratedValues: RequestGeneratedValues;
+  /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
+  registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
+  policy: PillarenvPolicy;
+  beginRecord: (request: MergeRequest) => MergeRecord;
+  /** Waits until there is room for a merge of about this size. */
+  reserve?: (bytes: number) => Promise<void>;
+};
+
+type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
+type RegistrationReply = z.output<typeof estateRegisterMinion.response>;
+type MergedPlan = Extract<MergePlan, { kind: 'merged' }> & {
+  fromGeneration: boolean;
+  grains: ValueObject | undefined;
+};
+
+/**
+ * Returns a minion's merged pillar with its secrets decrypted. The pillar is never partial, and is audited before it is
+ * returned. crypto-kms audits merges that use bundles. Any other merge is audited here while crypto-kms decrypts its
+ * secrets, and a refusal is recorded afterward if decryption fails.
+ * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
+ * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded) | `precondition_failed`
+ */
+export async function handleMerge(
+  request: MergeRequest,
+  deps: MergeDeps,
+  call: CallContext,
+): Promise<MergeResult> {
+  const { tokenId } = await deps.verifyToken(request.token, request.master);
+  const readPlan = () => planOrRegister(request, tokenId, deps, call);
+  const { clock, plan } = await planWithGenerated(request, readPlan, deps.requestGeneratedValues, call);
+  await deps.reserve?.(estimateMergeBytes(plan.merged));
+  const {
+    keys,
+    grains,
+    collections = plan.collections,
+    ...served
+  } = plan.fromGeneration
+    ? await fetchAcceptedKeys(request, plan.merged, deps.fetchAcceptedPillar, call)
+    : { keys: toLayeredKeys(plan.merged), grains: plan.grains, collections: undefined };
+  const requiredKeys = selectNeededKeys(keys);
+  const secrets = listSecretRecords(requiredKeys);
+  // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
+  // audit record must name it.
+  const isBundled = secrets.length > 0 && !plan.fromGeneration;
+  let plaintexts = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
+  if (plaintexts === undefined) {
+    const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
+    const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
+    // Avoid an unhandled rejection if `decrypting` fails first.
+    recorded.catch(() => {});
+    plaintexts = await decrypting;
+    await recorded;
+  }
+  const { pillar, marked } = buildPillar(
+    requiredKeys,
+    buildMinionFacts(request.master, request.minionId),
+    plaintexts,
+    grains,
+  );
+  const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
+  if (plan.fromGeneration) return { ...result, ...served };
+  return { ...result, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
+}
+
+async function planOrRegister(
+  request: MergeRequest,
+  tokenId: string,
+  deps: MergeDeps,
+  call: CallContext,
+): Promise<{ clock: number; plan: MergedPlan }> {
+  const read = (assumedCollections?: readonly string[]) =>
+    deps.estate.read(call, (view) => {
+      requireInventory(view, request, tokenId);
+      const plan = planMerge(
+        withAssumedMinion(view, request, assumedCollections),
+        { ...request, tokenId },
+        deps.policy,
+      );
+      if (plan.kind !== 'merged') return plan;
+      const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
+      const grains = fromGeneration ? undefined : readGrains(view, request, plan.merged);
+      return { ...plan, fromGeneration, grains };
+    });
+  let { clock, result } = await read();
+  if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {
+    const { collections } = await deps.registerMinion(request, call);
+    ({ clock, result } = await read(collections));
+  }
+  if (result.kind === 'merged') return { clock: clock.tick, plan: result };
+  throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+}
+
+/** Runs before the plan, which may refuse a request because of memberships that the right inventory would change. */
+function requireInventory(
+  view: CachedView,
+  { master, minionId, inventory }: MergeRequest,
+  tokenId: string,
+): void {
+  if (inventory === undefined || !view.lacksInventory(master, minionId, inventory)) return;
+  // The plan refuses a revoked token, which must learn nothing about inventories.
+  if (view.master(master)?.tokenIds.includes(tokenId))
+    throw new ColonnadeError(
+      'precondition_failed',
+      'the stored inventory is not the one that the master sent',
+    );
+}
+
+/** Returns a view in which an unregistered minion appears as a member of the given collections. */
+function withAssumedMinion(
+  view: EstateView,
+  { master, minionId }: MergeRequest,
+  assumedCollections: readonly string[] | undefined,
+): EstateView {
+  if (assumedCollections === undefined) return view;
+  return {
+    ...view,
+    minion(masterId, id) {
+      const storedMinion = view.minion(masterId, id);
+      if (storedMinion !== undefined || masterId !== master || id !== minionId) return storedMinion;
+      // A collection may have been deleted in the meantime.
+      const collections = assumedCollections.filter(
+        (collectionId) => view.tree().get(collectionId) !== undefined,
+      );
+      return { master, id, collections, registeredBy: '', tick: 0 };
+    },
+  };
+}
+
+/**
+ * Like `handleMerge`, but retries once from the store if a key is unknown. A rewrap doesn't count as a change to the
+ * estate, so cached values can still be encrypted with a retired key.
+ */
+export async function handleMergeWithRetry(
+  request: MergeRequest,
+  deps: MergeDeps,
+  call: CallContext,
+): Promise<MergeResult> {
+  try {
+    return await handleMerge(request, deps, call);
+  } catch (error) {
+    if (!isKeyUnknown(error)) throw error;
+    const read: MergeDeps['estate']['read'] = (readCall, compute) =>
+      deps.estate.read(readCall, compute, { fresh: true });
+    return await handleMerge(request, { ...deps, estate: { read } }, call);
+  }
+}
+
+function isKeyUnknown(error: unknown): boolean {
+  return (
+    error instanceof ColonnadeError &&
+    error.cause instanceof ColonnadeError &&
+    error.cause.code === 'kid_unknown'
+  );
+}
+
+type RegistrationRequest = z.output<typeof estateRegisterMinion.request>;
+
+/** Errors from pillar-api that are passed on to the master unchanged. */
+const PASSTHROUGH_CODES: ReadonlySet<ErrorCode> = new Set([
+  'unauthorized',
+  'forbidden',
+  'unknown_master',
+  'unknown_minion',
+]);
+
+/**
+ * Asks pillar-api, the estate's only writer, to register a minion on its first request. With `register: false`,
+ * pillar-api only reports which collections the minion would belong to.
+ * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion`, or `unavailable` for everything else
+ */
+export async function registerMinion(
+  { token, master, minionId, register }: NewMinion,
+  sendRequest: (request: RegistrationRequest, call: CallContext) => Promise<RegistrationReply>,
+  call: CallContext,
+): Promise<RegistrationReply> {
+  try {
+    return await sendRequest(
+      { token, master, minion_id: minionId, ...(register === false ? { register } : {}) },
+      call,
+    );
+  } catch (cause) {
+    const error = toColonnadeError(cause);
+    if (PASSTHROUGH_CODES.has(error.code)) throw error;
+    throw new ColonnadeError('unavailable', `the minion could not be registered: ${error.message}`, {
+      cause,
+    });
+  }
+}

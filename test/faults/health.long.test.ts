@@ -1,3 +1,0 @@
-import { testSustainedFaults } from './health.ts';
-
-testSustainedFaults([{ kind: 'obstruct', target: 'inventory' }]);

@@ -1,0 +1,3 @@
+import { testSustainedFaults } from './sustained-faults.ts';
+
+testSustainedFaults([{ kind: 'obstruct', target: 'inventory' }]);

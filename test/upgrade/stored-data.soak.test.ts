@@ -1,0 +1,5 @@
+import { RELEASES } from './release.ts';
+import { testStoredData } from './stored-data.ts';
+
+testStoredData(RELEASES['0.3']);
+testStoredData(RELEASES['0.4']);

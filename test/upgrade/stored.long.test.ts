@@ -1,4 +1,0 @@
-import { LAST_RELEASE } from './release.ts';
-import { testStoredData } from './stored.ts';
-
-testStoredData(LAST_RELEASE);

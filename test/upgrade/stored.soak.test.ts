@@ -1,5 +1,0 @@
-import { RELEASES } from './release.ts';
-import { testStoredData } from './stored.ts';
-
-testStoredData(RELEASES['0.3']);
-testStoredData(RELEASES['0.4']);
