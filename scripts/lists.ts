@@ -66,12 +66,12 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     );
     return formatFile([
       "import type { OpenRoute, Route } from '../http/route.ts';",
-      "import type { Parts } from './parts.ts';",
+      "import type { RouteDeps } from './deps.ts';",
       ...imports,
       '',
       '/** The route of every operation. */',
-      'export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [',
-      ...names.map((name) => `  ...${name}(parts),`),
+      'export const allRoutes = (deps: RouteDeps): readonly (Route | OpenRoute)[] => [',
+      ...names.map((name) => `  ...${name}(deps),`),
       '];',
     ]);
   },

@@ -9,7 +9,7 @@ const SCRIPT = /\.[cm]?[jt]sx?$/u;
 const NAMED_LIKE_TEST = /[._](?:test|spec)\.\w+$/u;
 /** Importing only `run`, `mock` or a hook from node:test declares no test. */
 const DECLARES_TESTS =
-  /^import [^;]*\b(?:test|it|describe|suite)\b[^;]* from 'node:test'|require\('node:test'\)|\b(?:soakTest|generatedCases|fc\.assert)\(/mu;
+  /^import [^;]*\b(?:test|it|describe|suite)\b[^;]* from 'node:test'|require\('node:test'\)|\b(?:soakTest|getCaseCount|fc\.assert)\(/mu;
 const PYTHON_TEST = /^\s*(?:async )?def test/mu;
 
 /**

@@ -6,7 +6,7 @@ import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
 import { testAgainstLastRelease } from './last-release.ts';
 import { BROAD_SCENARIO, OMITTED_COMMAND_GROUPS } from './scenario/broad.ts';
 
-test('each command group of the last release has a step, or a reason in LEFT_OUT', async () => {
+test('each command group of the last release has a step, or a reason in OMITTED_COMMAND_GROUPS', async () => {
   const reference = await readFile(
     path.join(await installRelease(LAST_RELEASE), 'docs/reference/cli.md'),
     'utf8',

@@ -8,9 +8,9 @@ import { MongoClient } from 'mongodb';
 import {
   buildStoreEnv,
   generateDatabaseName,
-  mongoForTests,
   skipWithoutMongo,
   skipWithoutMongod,
+  startTestMongo,
 } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
@@ -66,7 +66,7 @@ describe('the full stack on MongoDB', () => {
   test('after a key rotation, values and their history are rewrapped, and the old key is barred and destroyed', {
     skip,
   }, async () => {
-    await using mongo = await mongoForTests();
+    await using mongo = await startTestMongo();
     const env = {
       ...buildStoreEnv(mongo, mongo.freshDatabase()),
       KMS_KEY_PREPUBLISH_S: '1',
@@ -124,7 +124,7 @@ describe('the full stack on MongoDB', () => {
   test('an accepted generation keeps the order of merged secrets, even after their old key is destroyed', {
     skip,
   }, async () => {
-    await using mongo = await mongoForTests();
+    await using mongo = await startTestMongo();
     const fastSettings = { KMS_KEY_PREPUBLISH_S: '1', GENERATION_DEBOUNCE_MS: '50' };
     await using world = await startTestStack({
       env: { ...buildStoreEnv(mongo, mongo.freshDatabase()), ...fastSettings },
@@ -176,7 +176,7 @@ describe('the full stack on MongoDB', () => {
   test('with CACHE=off, a merge returns what another program wrote to the database', {
     skip,
   }, async () => {
-    await using mongo = await mongoForTests();
+    await using mongo = await startTestMongo();
     const database = mongo.freshDatabase();
     await using stack = await startTestStack({ env: { ...buildStoreEnv(mongo, database), CACHE: 'off' } });
     const bridge = stack.bridge(await stack.addMaster('m1'));

@@ -10,7 +10,7 @@ import { createBundledCli, getStackEnv, type TestCli } from '../../packages/cli/
 import { diffValues } from '../../services/pillar-api/src/history/diff.ts';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
 import { getCaseCount } from '../support/generated-cases.ts';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
 import { createRandom } from '../support/random.ts';
 import type { SaltVersion } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
@@ -46,7 +46,7 @@ export async function testPlans(version: SaltVersion, store: Store): Promise<voi
 }
 
 async function comparePlans(t: TestContext, version: SaltVersion, store: Store): Promise<void> {
-  await using mongo = store === 'MongoDB' ? await mongoForTests() : undefined;
+  await using mongo = store === 'MongoDB' ? await startTestMongo() : undefined;
   await using world = await startTestStack({ env: mongo ? buildStoreEnv(mongo, mongo.freshDatabase()) : {} });
   await using cli = await createBundledCli(getStackEnv(world));
   const { redisUser: username, redisPassword: password, token } = await world.addMaster(MASTER, ['dev']);

@@ -1,11 +1,11 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
 import { testProtections } from './protections-suite.ts';
 
 describe('protections and proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const resources = new AsyncDisposableStack();
   testProtections(async () => {
-    const mongo = resources.use(await mongoForTests());
+    const mongo = resources.use(await startTestMongo());
     return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => resources.disposeAsync());

@@ -27,7 +27,7 @@ export function loadLibraries(indexFile: string): void {
  * Returns a module's exports.
  * @public The generated modules call this.
  */
-export function exportsOf(url: string): Exports {
+export function getModuleExports(url: string): Exports {
   const file = bundleFiles.get(url) as string;
   const bundle = bundles.get(file) ?? warmStart(file);
   bundles.set(file, bundle);
@@ -35,13 +35,13 @@ export function exportsOf(url: string): Exports {
 }
 
 function buildReexportSource(url: string): string {
-  const names = Object.keys(exportsOf(url))
+  const names = Object.keys(getModuleExports(url))
     .filter((name) => name !== 'default')
     .map((name) => JSON.stringify(name));
   // A CommonJS package is its own default export. Our sources have only named exports.
   const fallback = url.endsWith('.ts') ? '' : 'export default all.default ?? all;';
-  return `import { exportsOf } from ${JSON.stringify(import.meta.url)};
-const all = exportsOf(${JSON.stringify(url)});
+  return `import { getModuleExports } from ${JSON.stringify(import.meta.url)};
+const all = getModuleExports(${JSON.stringify(url)});
 const { ${names.map((name, index) => `${name}: _${index}`).join()} } = all;
 export { ${names.map((name, index) => `_${index} as ${name}`).join()} };
 ${fallback}`;

@@ -16,7 +16,7 @@ export async function startSharedMongo(
 ): Promise<AsyncDisposable | undefined> {
   if (process.env.MONGODB_URL) return undefined;
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
-  if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
+  if (!texts.some((text) => text.includes('startTestMongo('))) return undefined;
   try {
     // Three members would triple every write, so only the soak run uses three, with the slower build.
     const replicaSet = await startReplicaSet(

@@ -21,7 +21,7 @@ import {
 } from './database.ts';
 import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
 
-// The runner shares a MongoDB only with files that mention mongoForTests(), which this file calls through its world.
+// The runner shares a MongoDB only with files that mention startTestMongo(), which this file calls through its world.
 describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   let world: SaltBoxWorld;
   let channel: SaltBoxChannel;

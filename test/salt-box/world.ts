@@ -1,6 +1,6 @@
 import { MongoClient } from 'mongodb';
 import { createBundledCli, getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
-import { buildStoreEnv, mongoForTests } from '../support/mongo.ts';
+import { buildStoreEnv, startTestMongo } from '../support/mongo.ts';
 import { startTestStack } from '../support/stack.ts';
 import { SALT_BOX_KEY, seedSaltBox } from './database.ts';
 
@@ -9,7 +9,7 @@ export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;
 /** Starts an empty Colonnade, the CLI, and a MongoDB with the estate from `database.ts`. Nothing is adopted yet. */
 export async function startSaltBoxWorld(options: Parameters<typeof startTestStack>[0] = {}) {
   await using startup = new AsyncDisposableStack();
-  const mongo = startup.use(await mongoForTests());
+  const mongo = startup.use(await startTestMongo());
   const { user, password = '' } = mongo;
   const client = startup.use(new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {}));
   const colonnade = startup.use(await startTestStack(options));

@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import type { TestContext } from 'node:test';
 import { type EstateStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
-import { mongoForTests } from './mongo.ts';
+import { startTestMongo } from './mongo.ts';
 import { tempDir } from './temp.ts';
 
 /** An empty estate that tells how much its database has to read. */
@@ -39,7 +39,7 @@ export async function openCountedSqlite(t: TestContext): Promise<CountedStore> {
 
 export async function openCountedMongo(): Promise<CountedStore> {
   await using stack = new AsyncDisposableStack();
-  const { url, user, password, freshDatabase } = stack.use(await mongoForTests());
+  const { url, user, password, freshDatabase } = stack.use(await startTestMongo());
   const connection = { url, user, password, database: freshDatabase(), selectTimeoutMs: TIMEOUT_MS };
   const timeouts = { writeTimeoutMs: TIMEOUT_MS, operationTimeoutMs: TIMEOUT_MS };
   const store = stack.use(await openMongoStore({ ...connection, ...timeouts }));

@@ -32,7 +32,7 @@ export async function skipWithoutMongod(): Promise<false | string> {
  * Returns a MongoDB that tests share: the one at `MONGODB_URL`, which `npm test` starts once, or else a replica set
  * owned by this process. A test that kills or configures servers should use `startReplicaSet` instead.
  */
-export async function mongoForTests(): Promise<TestMongo> {
+export async function startTestMongo(): Promise<TestMongo> {
   if (process.env.MONGODB_URL) return useSharedMongo(process.env.MONGODB_URL);
   const replicaSet = await startReplicaSet();
   return {

@@ -24,7 +24,7 @@ import {
   startApiWorld,
   toPlainBody,
 } from '../../services/pillar-api/test/support.ts';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease, RELEASES } from './release.ts';
 
@@ -54,7 +54,7 @@ for (const kind of ['SQLite', 'MongoDB'] as const) {
     skip: kind === 'MongoDB' && (await skipWithoutMongo()),
     timeout: 300_000,
   }, async () => {
-    await using mongo = kind === 'MongoDB' ? await mongoForTests() : undefined;
+    await using mongo = kind === 'MongoDB' ? await startTestMongo() : undefined;
     const database = mongo?.freshDatabase() ?? '';
     await using world = await startApiWorld({ env: mongo ? buildStoreEnv(mongo, database) : {} });
     await using store = await (mongo

@@ -6,7 +6,7 @@ import { auditDeadSubject, auditSubject, encode, startCall, zDeadLetter } from '
 import { fromPlain, toPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { EVENT_STEPS } from './steps/events.ts';
@@ -29,7 +29,7 @@ async function createSaltBoxDatabase(
   captured: Record<string, string>,
 ): Promise<void> {
   if (skip !== false) return;
-  const mongo = resources.use(await mongoForTests());
+  const mongo = resources.use(await startTestMongo());
   const { url, user, password } = mongo;
   for (const mode of MODES) {
     const database = mongo.freshDatabase();

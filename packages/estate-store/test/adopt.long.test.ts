@@ -5,7 +5,7 @@ import { openMongoStore } from '@colonnade/estate-store';
 import { adopt, planAdoption } from '@colonnade/estate-store/adopt';
 import { parseValue } from '@colonnade/value';
 import { Collection, type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
-import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {
@@ -70,7 +70,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
   };
 
   before(async () => {
-    mongo = await mongoForTests();
+    mongo = await startTestMongo();
     const { url, user, password } = mongo;
     client = new MongoClient(
       url,

@@ -12,7 +12,7 @@ import {
 } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 
 const VALUES = [
@@ -183,7 +183,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   let dir: TempDir;
   let count = 0;
   before(async () => {
-    mongo = await mongoForTests();
+    mongo = await startTestMongo();
   });
   after(() => mongo?.[Symbol.asyncDispose]());
   beforeEach(async () => {

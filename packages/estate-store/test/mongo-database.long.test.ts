@@ -9,7 +9,7 @@ import {
 } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import { type CommandStartedEvent, type Db, FindCursor, Int32, Long, MongoClient, ObjectId } from 'mongodb';
-import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 function create(store: EstateStore, pid: string, value = parseValue('"x"'), isSecret = false) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
@@ -48,7 +48,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
   let options: { url: string; user?: string; password?: string; database: string; selectTimeoutMs: number };
 
   before(async () => {
-    mongo = await mongoForTests();
+    mongo = await startTestMongo();
     const { url, user, password } = mongo;
     const auth = user === undefined ? {} : { auth: { username: user, password: password ?? '' } };
     client = new MongoClient(url, { ...auth, promoteValues: false });

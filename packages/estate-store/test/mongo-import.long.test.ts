@@ -8,7 +8,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, type ImportChange, openMongoStore } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { putCollection, putMaster } from './adapter-suite/harness.ts';
 
@@ -29,7 +29,7 @@ async function stage(store: EstateStore, id: string): Promise<void> {
 describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
   before(async () => {
-    mongo = await mongoForTests();
+    mongo = await startTestMongo();
   });
   after(() => mongo?.[Symbol.asyncDispose]());
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
-import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { openConnection } from '../src/mongo/connection.ts';
 import { countKeyUse } from '../src/mongo/key-use.ts';
 import { createPillar } from './adapter-suite/harness.ts';
@@ -14,7 +14,7 @@ const secret = (pid: string, kid: string, wrap = 'w0') => ({
 });
 
 test('handles many secrets on MongoDB with few commands', { skip: await skipWithoutMongo() }, async (t) => {
-  await using mongo = await mongoForTests();
+  await using mongo = await startTestMongo();
   const { url, user, password } = mongo;
   const location = { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
   const commands: string[] = [];

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { minionTarget } from '@colonnade/contracts';
 import { buildApiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { type Document, Long, MongoClient } from 'mongodb';
-import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 import * as h from './adapter-suite/harness.ts';
 import { listLeafStages, recordQueries } from './mongo-queries.ts';
@@ -28,7 +28,7 @@ const reusableDatabases: string[] = [];
 
 /** All tests in this file share one server, and each gets an empty database. */
 async function createHarness(): Promise<EstateHarness> {
-  mongo ??= await mongoForTests();
+  mongo ??= await startTestMongo();
   const { url, user, password, freshDatabase } = mongo;
   let database: string | undefined;
   const getLocation = () => {
@@ -87,7 +87,7 @@ async function emptyEstate(connection: MongoClient, database: string): Promise<b
 runAdapterSuite('MongoDB', createHarness, { skip });
 
 test("listing root pillars reads no minion's pillars", { skip }, async () => {
-  mongo ??= await mongoForTests();
+  mongo ??= await startTestMongo();
   const { url, user, password, freshDatabase } = mongo;
   const recorder = recordQueries();
   const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
@@ -107,7 +107,7 @@ test("listing root pillars reads no minion's pillars", { skip }, async () => {
 test('while nobody writes, a reader gets rows without a transaction', {
   skip,
 }, async () => {
-  mongo ??= await mongoForTests();
+  mongo ??= await startTestMongo();
   const { url, user, password, freshDatabase } = mongo;
   const location = {
     url,

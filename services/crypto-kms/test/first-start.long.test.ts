@@ -15,8 +15,8 @@ test('processes that start together on an empty folder agree on one key', async 
     (name) => JSON.stringify(import.meta.resolve(name)),
   );
   const code = `
-    const [{ loadIdentityKeys }, { loadMac }, { folderState }] = await Promise.all([import(${identity}), import(${mac}), import(${state})]);
-    const dir = folderState(${JSON.stringify(stateDir)});
+    const [{ loadIdentityKeys }, { loadMac }, { createFolderState }] = await Promise.all([import(${identity}), import(${mac}), import(${state})]);
+    const dir = createFolderState(${JSON.stringify(stateDir)});
     dir.open('.');
     console.log((await loadIdentityKeys(dir)).active.kid, (await loadMac(dir))('00'));`;
   const starts = Array.from({ length: 5 }, () => run(process.execPath, ['--input-type=module', '-e', code]));

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const PILLARS = 2000;
@@ -12,7 +12,7 @@ const COMMIT = '1'.repeat(40);
 test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
   skip: await skipWithoutMongo(),
 }, async (t) => {
-  await using mongo = await mongoForTests();
+  await using mongo = await startTestMongo();
   await using world = await startApiWorld({
     env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });

@@ -1,11 +1,11 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { definePeopleTests } from './people-suite.ts';
 
 describe('people, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const resources = new AsyncDisposableStack();
   definePeopleTests(async () => {
-    const mongo = resources.use(await mongoForTests());
+    const mongo = resources.use(await startTestMongo());
     return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => resources.disposeAsync());

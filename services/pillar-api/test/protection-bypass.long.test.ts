@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
-import { buildStoreEnv, mongoForTests } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, startTestMongo } from '../../../test/support/mongo.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { type ExampleStep, listExampleSteps } from './examples.ts';
 import { sendPlain, toPlainBody } from './support.ts';
@@ -46,7 +46,7 @@ describe('under a protection, no operation changes what a minion gets without a 
     (await call(method, url, body)).items as Row[];
 
   before(async () => {
-    const mongo = isSoakTest ? resources.use(await mongoForTests()) : undefined;
+    const mongo = isSoakTest ? resources.use(await startTestMongo()) : undefined;
     examples = resources.use(await startExampleRunner(mongo && buildStoreEnv(mongo, mongo.freshDatabase())));
     admin = String((await call('GET', '/whoami')).sub);
     const createToken = async (sub: string, role: string) =>

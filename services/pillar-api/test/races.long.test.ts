@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -233,7 +233,7 @@ describe('concurrent requests', () => {
 });
 
 test(`${ONE_WINS} on MongoDB`, { skip }, async () => {
-  await using mongo = await mongoForTests();
+  await using mongo = await startTestMongo();
   await using world = await startApiWorld({
     env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });

@@ -1,11 +1,11 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { testReusedIds } from './reused-ids-suite.ts';
 
 describe('reusing the ID of a deleted collection, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const owned = new AsyncDisposableStack();
   testReusedIds(async () => {
-    const mongo = owned.use(await mongoForTests());
+    const mongo = owned.use(await startTestMongo());
     return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => owned.disposeAsync());

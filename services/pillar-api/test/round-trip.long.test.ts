@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, parseValue, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
-import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { inProcess } from './in-process.ts';
 import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
@@ -283,7 +283,7 @@ describe('an estate that is exported and imported', () => {
   test('from SQLite to MongoDB and back, and input that MongoDB cannot store is rejected while it is read', {
     skip,
   }, async () => {
-    await using mongo = await mongoForTests();
+    await using mongo = await startTestMongo();
     const [hosts, options = ''] = mongo.url.split('/?');
     const env = {
       MONGODB_IMPORT_MAX_MIB: '1',

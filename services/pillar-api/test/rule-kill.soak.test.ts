@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
@@ -13,7 +13,7 @@ const [FILES, MINIONS_PER_FILE] = [3, 300];
 test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {
   skip: await skipWithoutMongo(),
 }, async () => {
-  await using mongo = await mongoForTests();
+  await using mongo = await startTestMongo();
   await using world = await startApiWorld({
     env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()), MONGODB_IMPORT_MAX_MIB: '1' },
   });

@@ -24,8 +24,8 @@ type Reads = RecordReads &
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
     | ('listScopePids' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
-    | ('findIdempotent' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
-    | ('wasApplied' | 'listNewestChanges' | 'keepOutlined')
+    | ('findSavedResponse' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
+    | ('wasApplied' | 'listNewestChanges' | 'filterEverOutlined')
     | 'getLease'
   >;
 

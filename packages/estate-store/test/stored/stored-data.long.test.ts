@@ -7,7 +7,7 @@ import { gunzipSync } from 'node:zlib';
 import { openMongoStore, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
-import { mongoForTests, skipWithoutMongo } from '../../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo } from '../../../../test/support/mongo.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dumpEstate, seedEstate } from './seed-estate.ts';
@@ -73,7 +73,7 @@ const skip = await skipWithoutMongo();
 test('a MongoDB database from the first release reads the same, and new documents match field for field', {
   skip,
 }, async () => {
-  await using mongo = await mongoForTests();
+  await using mongo = await startTestMongo();
   const { url, user, password } = mongo;
   const auth = user === undefined ? {} : { auth: { username: user, password: password ?? '' } };
   await using client = new MongoClient(url, auth);

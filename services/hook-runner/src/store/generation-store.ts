@@ -232,13 +232,13 @@ function trackOrphans(
 }
 
 type PolicyMethod =
-  | 'digestsOf'
-  | 'digests'
+  | 'readDigests'
+  | 'readAllDigests'
   | 'beginSwap'
-  | 'noteSwapped'
-  | 'swapped'
-  | 'owed'
-  | 'noteFinished'
+  | 'recordSwapped'
+  | 'listSwapped'
+  | 'listPendingHooks'
+  | 'recordHooksFinished'
   | 'forget';
 
 type DigestRow = { minion: string; digest: string };
