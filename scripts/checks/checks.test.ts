@@ -26,7 +26,8 @@ async function withFiles(
 
 describe('checkCycles', () => {
   it("finds a cycle of types in the console's components", async () => {
-    const [list, row] = ['packages/console/app/list.ts', 'packages/console/app/row.tsx'];
+    const list = 'packages/console/app/list.ts';
+    const row = 'packages/console/app/row.tsx';
     const files = {
       [list]: "import { Row } from './row.tsx';",
       [row]: "import type { Item } from './list.ts';",

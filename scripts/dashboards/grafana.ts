@@ -58,14 +58,19 @@ export function renderDashboard(name: string, panels: readonly Panel[]): string 
 
 function layOutPanels(panels: readonly Panel[]): object[] {
   const placed: object[] = [];
-  let [x, y, bottom] = [0, 0, 0];
+  let x = 0;
+  let y = 0;
+  let bottom = 0;
   for (const panel of panels) {
     const size = panel.colors ? 4 : 8;
     if (panel.row !== undefined) {
       placed.push({ type: 'row', title: panel.row, gridPos: { x: 0, y: bottom, w: COLUMNS, h: 1 } });
       bottom += 1;
     }
-    if (panel.row !== undefined || x + size > COLUMNS) [x, y] = [0, bottom];
+    if (panel.row !== undefined || x + size > COLUMNS) {
+      x = 0;
+      y = bottom;
+    }
     placed.push({ ...render(panel), gridPos: { x, y, w: size, h: size } });
     x += size;
     bottom = Math.max(bottom, y + size);

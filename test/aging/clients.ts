@@ -60,7 +60,8 @@ export async function runWorkload(clients: AgingClients, round: number): Promise
 /** Writes a secret, and delivers it to a lasting host and a short-lived one, which also gets a task. */
 async function deliverRelease(clients: AgingClients, round: number): Promise<void> {
   const { site, ciToken, pid } = clients;
-  const [value, host] = [`release ${round}`, `worker-${round}`];
+  const value = `release ${round}`;
+  const host = `worker-${round}`;
   await callWithRetry(site, ciToken, `POST /pillars/${pid}/replace`, { value }, IF_MATCH_ANY);
   const pillar = await readPillar(clients, 'db');
   assert.equal(pillar.release, value);

@@ -10,7 +10,8 @@ export type MachineInfo = Readonly<Record<string, string>>;
 
 /** Describes the conditions of a run: the hardware, its load and the software versions. */
 export async function describeMachine(): Promise<MachineInfo> {
-  const [nats, redis] = [await findTestServer('nats'), await findTestServer('redis')];
+  const nats = await findTestServer('nats');
+  const redis = await findTestServer('redis');
   const commit = await run('git', ['rev-parse', '--short', 'HEAD']).then(
     ({ stdout }) => stdout.trim(),
     () => 'unknown',

@@ -94,10 +94,8 @@ function formatNumber(value: number): string {
 /** Formats the change since the last run, comparing ratios if the row has a baseline and medians otherwise. */
 function formatChange(row: BenchRow, before: BenchRow | undefined): string {
   if (before === undefined) return '';
-  const [current, previous] = [
-    computeBaselineRatio(row) ?? row.ours.median,
-    computeBaselineRatio(before) ?? before.ours.median,
-  ];
+  const current = computeBaselineRatio(row) ?? row.ours.median;
+  const previous = computeBaselineRatio(before) ?? before.ours.median;
   if (previous === 0) return '';
   const change = current / previous - 1;
   const isWorse =

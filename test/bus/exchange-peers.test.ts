@@ -21,7 +21,8 @@ const EXCHANGE_OPTIONS = {
 async function startLink(url: string) {
   const { hostname, port } = new URL(url);
   const sockets: net.Socket[] = [];
-  let [isCut, closedByServer] = [false, 0];
+  let isCut = false;
+  let closedByServer = 0;
   const server = net.createServer((client) => {
     const upstream = net.connect(Number(port), hostname).on('close', () => closedByServer++);
     client.on('data', (data) => isCut || upstream.write(data)).on('error', () => {});
@@ -81,7 +82,9 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
 test('a pillar-api that stands down takes no logins or publications until it returns', async () => {
   const key = crypto.randomUUID();
   await using nats = await startTestNats({ configText: renderExchangeAccounts(key) });
-  let [standsDown, change, handledCounts] = [false, new AbortController(), { logins: 0, events: 0 }];
+  let standsDown = false;
+  let change = new AbortController();
+  let handledCounts = { logins: 0, events: 0 };
   await using _other = await connectExchange({ ...EXCHANGE_OPTIONS, servers: nats.url, key });
   await using api = await connectExchange({
     ...EXCHANGE_OPTIONS,

@@ -112,10 +112,8 @@ for (const [name, { login, publishes, subscribes }] of Object.entries(USERS)) {
 }
 
 test('EXCHANGE can use its whole account, but cannot see logins or reach other users', async () => {
-  const [inboxes, namesake] = [
-    await open(buildInternalLogin('EXCHANGE')),
-    await open(buildExternalUser('pillar-api').login),
-  ];
+  const inboxes = await open(buildInternalLogin('EXCHANGE'));
+  const namesake = await open(buildExternalUser('pillar-api').login);
   const subscriptions = [inboxes.subscribe('$SYS.REQ.USER.AUTH'), namesake.subscribe('_INBOX.pillar-api.>')];
   await Promise.all([inboxes.flush(), namesake.flush()]);
   await open(buildExternalUser('shop').login);
@@ -163,7 +161,8 @@ test('a plain nak waits for the backoff of its attempt, and a nak with a delay w
   await inbox.put(['plain', 'delayed'].map((id) => ({ id, payload: id })));
   const nats = await open({ ...buildExternalUser('naks').login, inboxPrefix: '_INBOX.naks' });
   const consumer = await jetstream(nats).consumers.get('INBOX_naks', 'naks');
-  const [plain, delayed] = [await consumer.next(), await consumer.next()];
+  const plain = await consumer.next();
+  const delayed = await consumer.next();
   plain?.nak();
   delayed?.nak(1);
   const redelivery = await consumer.next();
@@ -177,7 +176,8 @@ test('a position is refused if another process has stored one since it was read'
   const inbox = exchange.getInbox('fenced');
   await inbox.prepare('first');
   for (const text of ['the first position', 'a later one']) {
-    const [stale, current] = [await inbox.openPosition(), await inbox.openPosition()];
+    const stale = await inbox.openPosition();
+    const current = await inbox.openPosition();
     await current.write('on the way');
     await current.write(text);
     await assert.rejects(stale.write('stale'), { code: 10071 });

@@ -65,7 +65,8 @@ test('an account without JetStream is named as the cause', async () => {
 test("NATS's default max_payload gets a warning, and is named by every message that exceeds it", async () => {
   await using nats = await startSharedAccount({ server: '' });
   await nats.provision({ kmsState: true });
-  const [kms, api] = [await nats.startService('crypto-kms'), await nats.startService('pillar-api')];
+  const kms = await nats.startService('crypto-kms');
+  const api = await nats.startService('pillar-api');
   assert.equal(
     nats.warnings.filter((warning) => /set max_payload to at least 4194304/u.test(warning)).length,
     3,

@@ -36,7 +36,8 @@ describe("the name in a NATS server's certificate", { skip }, () => {
   async function serve(address: string, names: string[], extraConfig = '') {
     const port = await findFreePort();
     const { certFile, keyFile } = await ca.issue(`nats-${port}`, names);
-    const [config, logFile] = [path.join(dir.path, `${port}.conf`), path.join(dir.path, `${port}.log`)];
+    const config = path.join(dir.path, `${port}.conf`);
+    const logFile = path.join(dir.path, `${port}.log`);
     await writeFile(
       config,
       `listen: "${address}:${port}"

@@ -67,7 +67,8 @@ test('a process that stands down leaves its queue group but is still listed, and
   const id = randomUUID();
   using _listening = kms.peers.listen(id, () => assert.fail('the channel is not permitted'));
   kms.peers.send(ALL_PEERS, { id, host: 'a', role: '', asked_at_ms: 0 });
-  let [standsDown, change] = [false, new AbortController()];
+  let standsDown = false;
+  let change = new AbortController();
   const toggle = async () => {
     const previousChange = change;
     [standsDown, change] = [!standsDown, new AbortController()];

@@ -38,7 +38,8 @@ export function testReleasedFiles(files: readonly string[], atLeast: number): vo
 
 async function runReleasedFile(release: string, file: string, signal: AbortSignal) {
   await using dir = await tempDir('released');
-  const [report, trace] = [path.join(dir.path, 'report'), path.join(dir.path, 'trace')];
+  const report = path.join(dir.path, 'report');
+  const trace = path.join(dir.path, 'trace');
   // The file runs as it did in the release's CI, without its soak variations.
   const inherited = Object.entries(process.env).filter(
     ([name]) => !/^(?:NODE_TEST_CONTEXT|COLONNADE_(?:TEST_SOAK|TEST_SEED|WRITE_PAGES))$/u.test(name),

@@ -23,7 +23,8 @@ import { fc } from '../support/property.ts';
 
 const write = (value: Value | undefined) => (value === undefined ? undefined : stringifyOrdered(value));
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
-const [OLD, NEW] = [sealed('a'), sealed('b')];
+const OLD = sealed('a');
+const NEW = sealed('b');
 
 /**
  * Each case lists the base version, my version, their version, the merged result, and the paths where my version wins.
@@ -150,7 +151,8 @@ function getSharedShape(value: Value, model: Value | undefined): Value {
 test('changes to different fields are all kept, and the base fields keep their order', () => {
   const property = fc.property(mapping, (plan) => {
     const after = (...sides: Side[]) => applyChanges(plan, sides) ?? null;
-    const [base, expected] = [after(), after('mine', 'theirs')];
+    const base = after();
+    const expected = after('mine', 'theirs');
     const merged = mergeThreeWay(base, after('mine'), after('theirs'));
     assert.deepEqual(merged, { outline: expected, clashes: [] });
     assert.deepEqual(getSharedShape(merged?.outline ?? null, base), getSharedShape(expected, base));
@@ -170,10 +172,8 @@ test('an override holds only the fields that differ', () => {
 });
 
 test('where lists are appended, an override holds the new items, and the inherited ones stay', () => {
-  const [inherited, desired] = [
-    parseValue('{"l":[1,null,1],"m":{"x":1}}'),
-    parseValue('{"l":[null,1,1.0,null],"m":{}}'),
-  ];
+  const inherited = parseValue('{"l":[1,null,1],"m":{"x":1}}');
+  const desired = parseValue('{"l":[null,1,1.0,null],"m":{}}');
   assert.equal(write(pickChangedFields(inherited, desired, true)), '{"l":[1.0,null]}');
   assert.deepEqual(findKeptFields(inherited, desired, true), [['l'], ['m', 'x']]);
   assert.deepEqual(findKeptFields(inherited, desired, false), [['m', 'x']]);

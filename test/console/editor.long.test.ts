@@ -322,7 +322,8 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   });
 
   test('when a pillar is sealed, its draft stays in memory and is not saved over the secret', async () => {
-    const [mine, theirs] = [await write.pillar(SHOPS, 'mine', 'a'), await write.pillar(SHOPS, 'theirs', 'a')];
+    const mine = await write.pillar(SHOPS, 'mine', 'a');
+    const theirs = await write.pillar(SHOPS, 'theirs', 'a');
     await leaveDraft('mine', 'b');
     await leaveDraft('theirs', 'b');
     await tab.goTo(`pillars/${mine.pid}`);
@@ -522,7 +523,8 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
   test('drafts survive navigation and signing in again, a reload keeps those without secrets, and other users see none', async () => {
     const { page } = tab;
     const anna = { sub: 'anna', roles: ['editor'] };
-    const [first, second] = [await addUser(world, anna), await addUser(world, anna)];
+    const first = await addUser(world, anna);
+    const second = await addUser(world, anna);
     const enter = async (token: string) => {
       await page.getByLabel('API token').fill(token);
       await tab.button('Sign in').click();

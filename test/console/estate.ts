@@ -153,10 +153,8 @@ export async function fillShopEstate(world: TestStack): Promise<Map<string, stri
 export async function fillFleet({ stack }: TestStack): Promise<void> {
   await using store = await openSqliteStore({ path: stack.storePath });
   const create = (scope: string, index: number): Mutation => {
-    const [name, value] = [
-      `value_${String(index).padStart(4, '0')}`,
-      fromPlain({ port: index, host: 'a.example' }),
-    ];
+    const name = `value_${String(index).padStart(4, '0')}`;
+    const value = fromPlain({ port: index, host: 'a.example' });
     return {
       kind: 'pillar.create',
       record: { pid: randomUUID(), ...toTarget(scope), name, value, isSecret: false },

@@ -304,7 +304,8 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
 
   test('a secret that changes at the end of a chain of hidden references is listed', async () => {
     await createEstateWriter(world.api).collection('vault');
-    const [root, vault] = [{ tgt_type: 'root' }, { tgt_type: 'collection', collection_id: 'vault' }];
+    const root = { tgt_type: 'root' };
+    const vault = { tgt_type: 'collection', collection_id: 'vault' };
     const pillars = [
       { ...root, name: 'inner', hidden: true, outline: { a: { '!secret': 'one' } } },
       { ...vault, name: 'inner', hidden: true, outline: { a: { '!secret': 'two' } } },

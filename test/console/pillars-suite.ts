@@ -336,7 +336,8 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
 
     test('markup, invisible characters and bidirectional overrides are escaped on every screen', async () => {
       const { api } = await addUser(world, { sub: 'eve\u202e', roles: ['editor'] });
-      const [collection, minion] = ['<i>c\u200b', 'm\u202etxt'];
+      const collection = '<i>c\u200b';
+      const minion = 'm\u202etxt';
       await createEstateWriter(api).collection(collection);
       await createEstateWriter(api).minion(MASTER, minion, [collection]);
       const target = { tgt_type: 'collection', collection_id: collection };

@@ -37,7 +37,11 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
   const issuerResources = new AsyncDisposableStack();
   let world: ApiWorld;
   let context: BrowserContext;
-  let [url, issuer, pid, dir, port] = ['', '', '', '', ''];
+  let url = '';
+  let issuer = '';
+  let pid = '';
+  let dir = '';
+  let port = '';
   let jobToken: string;
 
   async function serve(listener: RequestListener): Promise<string> {
@@ -83,7 +87,8 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
       claims: { project_id: '42' },
       roles: [{ role: 'secret-reader' }],
     };
-    const [SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE] = [path.join(dir, 'sign-in'), path.join(dir, 'secret')];
+    const SIGN_IN_FILE = path.join(dir, 'sign-in');
+    const OIDC_CLIENT_SECRET_FILE = path.join(dir, 'secret');
     await writeFile(SIGN_IN_FILE, JSON.stringify({ url, people, ci: [rule] }));
     await writeFile(OIDC_CLIENT_SECRET_FILE, 'client-secret\n', { mode: 0o600 });
     world = resources.use(

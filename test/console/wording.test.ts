@@ -16,11 +16,9 @@ import { describeMembershipOrMove } from '../../packages/console/app/screens/pro
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
 
 test('a note uses a bare "was" only for a value that the minion received', () => {
-  const [four, five, eight] = [
-    version('update', { workers: 4n }),
-    version('update', { workers: 5n }),
-    version('create', { workers: 8n }),
-  ];
+  const four = version('update', { workers: 4n });
+  const five = version('update', { workers: 5n });
+  const eight = version('create', { workers: 8n });
   const update = { ...five, previous: four };
   assert.equal(describeChange({ shown: five, layers: [five] }, update, 'web', true), 'workers was 4');
   const overridden = { shown: eight, layers: [eight, five] };
@@ -48,10 +46,8 @@ test('the note for a rotation omits the unchanged recipe', () => {
     name: 'pin',
     outline: buildGenerateMarker(createMarker('!generate', { type: 'password' }), { made_at }),
   });
-  const [current, previous] = [
-    buildGenerated('2026-01-02T00:00:00.000Z'),
-    buildGenerated('2026-01-01T00:00:00.000Z'),
-  ];
+  const current = buildGenerated('2026-01-02T00:00:00.000Z');
+  const previous = buildGenerated('2026-01-01T00:00:00.000Z');
   const describeRotation = (isLatest: boolean) =>
     describeChange({ shown: current, layers: [current] }, { ...current, previous }, 'db', isLatest);
   assert.equal(describeRotation(true), 'was a different generated value');
@@ -83,7 +79,8 @@ test('a reference whose target changes is described by its path', () => {
 });
 
 test('a note says what happened to a list item or a secret', () => {
-  const [two, three] = [{ value: ['git', 'vim'] }, { value: ['git', 'vim', 'htop'] }];
+  const two = { value: ['git', 'vim'] };
+  const three = { value: ['git', 'vim', 'htop'] };
   assert.equal(describeOtherValue(two, 'was', three), 'removed htop');
   assert.equal(describeOtherValue(two, 'is now', three), 'added htop');
   assert.equal(
@@ -183,7 +180,8 @@ test('no operation is described with a truncated plural or as "created the" foll
 });
 
 test('a pillar that was only created is not described as changed, even without its history', () => {
-  const [monday, tuesday] = ['2026-01-05T00:00:00.000Z', '2026-01-06T00:00:00.000Z'];
+  const monday = '2026-01-05T00:00:00.000Z';
+  const tuesday = '2026-01-06T00:00:00.000Z';
   assert.equal(getLastWriteVerb({ created_at: monday, updated_at: monday }), 'created');
   assert.equal(getLastWriteVerb({ created_at: monday, updated_at: tuesday }), 'changed');
 });
@@ -191,11 +189,9 @@ test('a pillar that was only created is not described as changed, even without i
 test('a move or a rename names both ends, whether the entry comes from the audit log or the pillar', () => {
   const buildVersion = (name: string, place: string) =>
     ({ op: 'move', name, place, pillarenv: place }) as const;
-  const [first, renamed, moved] = [
-    buildVersion('motd', 'db'),
-    buildVersion('banner', 'db'),
-    buildVersion('banner', 'web-9'),
-  ];
+  const first = buildVersion('motd', 'db');
+  const renamed = buildVersion('banner', 'db');
+  const moved = buildVersion('banner', 'web-9');
   const formatEntry = (...args: Parameters<typeof describeEntry>) => {
     const { action, object, where } = describeEntry(...args);
     return `${action} ${object}${where}`;

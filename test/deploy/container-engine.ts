@@ -28,7 +28,8 @@ export async function startDockerEngine(
   host: SimulatedHost,
   archives: readonly string[],
 ): Promise<void> {
-  const [tools, compose] = [await unpackContainerTools(), await installFromConda('deployTools')];
+  const tools = await unpackContainerTools();
+  const compose = await installFromConda('deployTools');
   const daemons = path.join(tools, 'root/usr/sbin');
   const ssh = `ssh ${hosts.ssh.join(' ')} ${host.address}`;
   await host.sh('mount -t tmpfs -o mode=755 tmpfs /usr/local; mkdir /usr/local/bin');

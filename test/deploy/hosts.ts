@@ -57,7 +57,8 @@ export async function startHosts(
   await using setup = new AsyncDisposableStack();
   const dir = setup.use(await tempDir('hosts')).path;
   const network = setup.use(await startNetwork(count));
-  const [key, programs] = [path.join(dir, 'key'), path.join(dir, 'programs')];
+  const key = path.join(dir, 'key');
+  const programs = path.join(dir, 'programs');
   const mounts = Object.entries(await prepareProgramMounts(programs, withheld)).flatMap(
     ([mountPoint, folder]) => [folder, mountPoint],
   );
@@ -65,11 +66,9 @@ export async function startHosts(
   await writeFile(`${key}.known`, `* ${await readFile(`${key}.pub`, 'utf8')}`);
   const ssh = ['-F', 'none', '-i', key, '-o', 'IdentityAgent=none', '-o', `UserKnownHostsFile=${key}.known`];
   const create = (number: number): SimulatedHost => {
-    const [address, name, root] = [
-      network.address(number),
-      network.namespace(number),
-      path.join(dir, String(number)),
-    ];
+    const address = network.address(number);
+    const name = network.namespace(number);
+    const root = path.join(dir, String(number));
     const sh = async (command: string) =>
       (await run('ssh', [...ssh, address, command], { maxBuffer: 2 ** 26 })).stdout;
     let init: Child | undefined;

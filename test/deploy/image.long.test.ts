@@ -49,7 +49,8 @@ describe('the image', { skip }, () => {
     await using operator = await createOperator();
     await using network = await startNetwork(1);
     await using containers = new AsyncDisposableStack();
-    const [host, namespace] = [network.address(1), network.namespace(1)];
+    const host = network.address(1);
+    const namespace = network.namespace(1);
     await operator.writeConfig({
       hosts: [host],
       image: 'colonnade:test',

@@ -27,7 +27,8 @@ export async function prepareProgramMounts(
   const mounts: Record<string, string> = {};
   await mkdir(dir);
   for (const program of programs) {
-    const [name, prefix] = [path.basename(program), path.dirname(path.dirname(program))];
+    const name = path.basename(program);
+    const prefix = path.dirname(path.dirname(program));
     if (withheld.includes(name)) continue;
     mounts[`/opt/${name}`] = prefix;
     await writeFile(

@@ -42,7 +42,10 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   const resources = new AsyncDisposableStack();
   let running = new AsyncDisposableStack();
   let [operator, issuer, bus] = [] as unknown as [Operator, OidcIssuer, RealBus];
-  let [url, apiUrl, recovery, bootstrap] = ['', '', '', ''];
+  let url = '';
+  let apiUrl = '';
+  let recovery = '';
+  let bootstrap = '';
 
   const writeConfigWithSignIn = (sign_in: object, unwrap = `${CIPHER} -d`) =>
     operator.writeConfig({
@@ -144,8 +147,10 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     issuer = resources.use(await startOidcIssuer('colonnade'));
     bus = resources.use(await startRealBus());
     resources.defer(() => running.disposeAsync());
-    const [port, apiPort] = [await findFreePort(), await findFreePort()];
-    [url, apiUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${apiPort}`];
+    const port = await findFreePort();
+    const apiPort = await findFreePort();
+    url = `https://127.0.0.1:${port}`;
+    apiUrl = `http://127.0.0.1:${apiPort}`;
     recovery = await createRecoveryKey(operator.resolvePath('recovery'));
     await writeConfigWithSignIn({});
     await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);

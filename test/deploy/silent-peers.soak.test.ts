@@ -131,7 +131,8 @@ test(
         },
         LONG_WAIT,
       );
-    const [waiting, upload] = [await holdRequest('GET', 2), await holdRequest('POST', 2)];
+    const waiting = await holdRequest('GET', 2);
+    const upload = await holdRequest('POST', 2);
     const others = [await holdRequest('GET', 3), await holdRequest('POST', 3)];
 
     await network.setLink(2, 'down');
@@ -158,10 +159,8 @@ test(
     const program = (await findNatsServer({ report() {} })).path;
     for (const number of [1, 2, 3])
       await start(number, program, '-c', `${await write('exchange', number)}/nats.conf`);
-    const [lostAddress, survivor] = [
-      network.address(1),
-      `tls://${network.address(2)}:${site.ports.exchange}`,
-    ];
+    const lostAddress = network.address(1);
+    const survivor = `tls://${network.address(2)}:${site.ports.exchange}`;
     // Connect pillar-api to the server that is about to be lost.
     const connectApi = () =>
       connectExchange({

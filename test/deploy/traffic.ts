@@ -76,10 +76,8 @@ export async function runWithTraffic(
     await waitUntilSteady(5);
   } finally {
     await Promise.all([writer.stop(), salt.stop()]);
-    const [failedRequests, failedWrites] = [
-      describeFailures('Salt', listRequests()),
-      describeFailures('a write', writer.writes),
-    ];
+    const failedRequests = describeFailures('Salt', listRequests());
+    const failedWrites = describeFailures('a write', writer.writes);
     t.diagnostic(`${failedRequests.length} of Salt's requests and ${failedWrites.length} writes failed`);
     for (const line of [...failedRequests, ...failedWrites]) t.diagnostic(line);
   }

@@ -143,7 +143,8 @@ async function checkCursors(commit: string): Promise<void> {
   const release = await installRelease(commit);
   await using oldProcess = await world.startApi({}, resolveReleaseProgram(release, 'pillar-api'));
   const oldApi = createApiClient(oldProcess.url, world.adminToken);
-  const [oldCursor, newCursor] = [await readPage(undefined, oldApi), await readPage()];
+  const oldCursor = await readPage(undefined, oldApi);
+  const newCursor = await readPage();
   await assertFinishes(oldCursor);
   await assertFinishes(newCursor, oldApi);
 

@@ -200,7 +200,8 @@ test('each minion has its own value, which is rotated, moved and deleted with it
   ]);
   await waitFor('the worker', async () => (await listMinionPillars('a-2')).length === 1);
   const read = (id: string, master?: string) => fetchValue<Pair>(id, 'agent', master);
-  const [firstPair, secondPair] = [await read('a-1'), await read('a-2')];
+  const firstPair = await read('a-1');
+  const secondPair = await read('a-2');
   assert.notEqual(firstPair.current, secondPair.current);
 
   await send('POST', `${pillar}/rotate`, { minion: 'east/a-1' });

@@ -58,7 +58,8 @@ describe('policies that take effect in batches', () => {
 
   for (const [round, killIndex] of KILL_INDEXES.entries()) {
     test(`killed once ${MINIONS[killIndex]} has its new policies: every minion is written once, and one generation reports them all`, async () => {
-      const [before, value] = [`value ${round}`, `value ${round + 1}`];
+      const before = `value ${round}`;
+      const value = `value ${round + 1}`;
       const last = (await fetchNewestGeneration())?.id ?? '';
       await estate.update(pid, value);
       const hasNewPolicy = async () => (await readMotd(MINIONS[killIndex] ?? '')) === value;

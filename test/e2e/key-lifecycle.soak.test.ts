@@ -229,7 +229,8 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
   test('each key is created, replaced, barred, destroyed and restored', async () => {
     const backgroundLoops = [mergeContinuously(), sealContinuously()];
     for (const [cycle, step] of STEPS.entries()) {
-      const [before, next] = [cycle + 1, cycle + 2];
+      const before = cycle + 1;
+      const next = cycle + 2;
       await retryThroughKills(
         `version ${next} is made`,
         { step, names: KMS },

@@ -15,7 +15,8 @@ test('routers are recognized, even one that has never answered', {
 }, async () => {
   await using resources = new AsyncDisposableStack();
   const config = new URL(resources.use(await startReplicaSet({ members: 1, flags: ['--configsvr'] })).url);
-  const [upPort, downPort] = [await findFreePort(), await findFreePort()];
+  const upPort = await findFreePort();
+  const downPort = await findFreePort();
   const configdb = `${config.searchParams.get('replicaSet')}/${config.host}`;
   const router = await startChild({
     command: path.join(path.dirname(await findMongod()), 'mongos'),

@@ -19,7 +19,8 @@ import { waitFor } from '../support/wait-for.ts';
 const root = { tgt_type: 'root' };
 type Version = { name: string; state: string; values: number };
 const WRITES = 60;
-const [skip, skipOwnServer] = [await skipWithoutMongo(), await skipWithoutMongod()];
+const skip = await skipWithoutMongo();
+const skipOwnServer = await skipWithoutMongod();
 
 const requestPillar = (bridge: BridgeClient) =>
   bridge.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
@@ -77,10 +78,8 @@ describe('the full stack on MongoDB', () => {
     const bridge = stack.bridge(await stack.addMaster('m1'));
     const write = createEstateWriter(api);
     await write.minion('m1', 'web', []);
-    const [keptPillar, deletedPillar] = [
-      await write.pillar(root, 'kept', 'first', true),
-      await write.pillar(root, 'gone', 'x', true),
-    ];
+    const keptPillar = await write.pillar(root, 'kept', 'first', true);
+    const deletedPillar = await write.pillar(root, 'gone', 'x', true);
     const etag = (await api.call('GET', `/pillars/${keptPillar.pid}`)).headers.get('etag') ?? '';
     await api.call('POST', `/pillars/${keptPillar.pid}/replace`, { value: 'second' }, { 'if-match': etag });
     await write.remove(deletedPillar.pid);
@@ -130,7 +129,8 @@ describe('the full stack on MongoDB', () => {
       env: { ...buildStoreEnv(mongo, mongo.freshDatabase()), ...fastSettings },
     });
     const { api } = world;
-    const [bridge, write] = [world.bridge(await world.addMaster('m1')), createEstateWriter(api)];
+    const bridge = world.bridge(await world.addMaster('m1'));
+    const write = createEstateWriter(api);
     const change = async (method: 'PUT' | 'POST', url: string, action: string, body: Value) =>
       api.call(method, url + action, body, {
         'if-match': (await api.call('GET', url)).headers.get('etag') ?? '',

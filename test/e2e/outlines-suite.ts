@@ -176,7 +176,8 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
       `url: !secret-text 'pg://\${shared/db}@\${db:host}'\nhost: !ref db:host\nnote: !ref db:note`,
     );
     await write.pillar(toMinionTarget('db-2.example'), 'db', { host: 'near.example' });
-    const [first, second] = [await fetchPillar(), await fetchPillar('db-2.example')];
+    const first = await fetchPillar();
+    const second = await fetchPillar('db-2.example');
     assert.deepEqual(first.app, {
       url: 'pg://shared-text@db.example',
       host: 'db.example',

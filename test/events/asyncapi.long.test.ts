@@ -62,7 +62,8 @@ test('a plain NATS client publishes, pulls and acknowledges as the AsyncAPI docu
 
   const fetchSubscription = () => admin('GET /services/shop/subscription');
   await eventually('three events in the inbox', async () => (await fetchSubscription()).waiting === 3);
-  const [pull, reply] = [{ batch: 3 }, '_INBOX.shop.pull'];
+  const pull = { batch: 3 };
+  const reply = '_INBOX.shop.pull';
   assertMatchesSchema('inbox-pull', 'pull', pull);
   const inbox = nats.subscribe(reply, { max: pull.batch, timeout: 60_000 });
   nats.publish(getChannelAddress('inbox-pull'), JSON.stringify(pull), { reply });

@@ -104,7 +104,8 @@ soakTest('the example programs lose nothing when servers and subscribers are kil
   const subscription = { events: Object.keys(programs).map((name) => `${name}:*`) };
   const clients = await Promise.all(
     Object.entries(programs).map(async ([name, program]) => {
-      const [host, seen] = [await register(name, { types, subscription }), new Set<string>()];
+      const host = await register(name, { types, subscription });
+      const seen = new Set<string>();
       const receiver = name === 'go' ? goReceiver : program;
       return { program, receiver, host, seen, reader: start(receiver, host, seen) };
     }),

@@ -193,10 +193,8 @@ describe('the exchange', { concurrency: 3 }, () => {
     await first?.ackAck();
     await nats.close();
     assert.equal(first?.headers?.get('Content-Type'), 'application/cloudevents+json');
-    const [pulled, listed] = [
-      await host.call('POST /events/next'),
-      await admin('GET /events?match=digits:*'),
-    ];
+    const pulled = await host.call('POST /events/next');
+    const listed = await admin('GET /events?match=digits:*');
     for (const output of [first?.string() + pulled.text, listed.text])
       assert.equal(output.split(`"data":${data}`).length, 6, output);
     const [, , quoted, , last] = listed.items.map((entry: { event: object }) => entry.event);
@@ -309,7 +307,8 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('a service can use only its own name', async (t) => {
-    const [host, otherHost] = [await registerEchoService('one'), await registerEchoService('other')];
+    const host = await registerEchoService('one');
+    const otherHost = await registerEchoService('other');
     for (const [user, key] of [
       ['other', host.key],
       ['one', `${host.key}0`],
@@ -441,7 +440,8 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test("wrong keys and other hosts do not count against a valid key's rate limit", async () => {
-    const [host, otherHost] = [await register('rated', {}), await register('rated-too', {})];
+    const host = await register('rated', {});
+    const otherHost = await register('rated-too', {});
     const fetchRemainingQuota = async (key: string) =>
       (await withToken(key)('POST /identity/token')).headers.get('ratelimit-remaining');
     await fetchRemainingQuota(host.key);
@@ -482,7 +482,8 @@ describe('the exchange', { concurrency: 3 }, () => {
 
 /** Adds a hook that exits with the status of `script`. `$FLAG` is a file that the test may create. */
 async function addHook(event: string, script: string) {
-  const [file, flag] = [path.join(world.stack.hooksDir, event, '20-test'), path.join(world.stack.dir, event)];
+  const file = path.join(world.stack.hooksDir, event, '20-test');
+  const flag = path.join(world.stack.dir, event);
   await writeFile(file, `#!/bin/sh\nFLAG='${flag}'\n${script}\n`, { mode: 0o755 });
   return { flag, [Symbol.asyncDispose]: () => rm(file) };
 }
@@ -678,7 +679,8 @@ describe('a small stream', () => {
   });
 
   test('refuses only the service whose subscriber is offline, and that subscriber gets every accepted event', async () => {
-    const [stalledHost, steadyHost] = [await fillInbox('away'), await registerEchoService('steady')];
+    const stalledHost = await fillInbox('away');
+    const steadyHost = await registerEchoService('steady');
     const accepted: string[] = [];
     for (;;) {
       const id = `a${accepted.length}`;

@@ -81,7 +81,8 @@ export async function startSaltBox(resources: AsyncDisposableStack): Promise<str
 
 async function prepareIngest(dir: string) {
   const authority = await createTestAuthority(dir, 'ingest');
-  const [server, client] = [await authority.issue('sink'), await authority.issue('kube-apiserver')];
+  const server = await authority.issue('sink');
+  const client = await authority.issue('kube-apiserver');
   const port = await findFreePort();
   return {
     env: {

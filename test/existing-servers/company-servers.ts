@@ -16,7 +16,8 @@ import { waitFor } from '../support/wait-for.ts';
 /** Starts NATS in operator mode, with client certificates, account limits and the default max_payload. */
 export async function startCompanyNats(dir: string, owner: AsyncDisposableStack) {
   const ca = await createTestAuthority(dir, 'company');
-  const [serverCert, client] = [await ca.issue('nats'), await ca.issue('client')];
+  const serverCert = await ca.issue('nats');
+  const client = await ca.issue('client');
   const operator = createNatsOperator({ disk_storage: 256 * 1024 ** 2, streams: 12, consumer: 3 });
   const configText = `${operator.configText}
 max_control_line: 16384
@@ -59,7 +60,8 @@ tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca
 export async function startCompanyRedis(dir: string, owner: AsyncDisposableStack) {
   const { path: command } = await findTestServer('redis');
   const port = await findFreePort();
-  const [file, logFile] = [path.join(dir, 'redis.conf'), path.join(dir, 'redis.log')];
+  const file = path.join(dir, 'redis.conf');
+  const logFile = path.join(dir, 'redis.log');
   await writeFile(
     file,
     `bind 127.0.0.1

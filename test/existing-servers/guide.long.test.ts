@@ -37,7 +37,8 @@ test("Colonnade runs on a company's servers, next to another application", {
     (program: string) =>
     (line: string, env: Env = {}) =>
       runCommand(process.execPath, [program, ...line.split(' ')], { cwd: dir, env: { HOME: dir, ...env } });
-  const [provision, colonnade] = [createRunner(getProgramPath('provision')), createRunner(getCliPath())];
+  const provision = createRunner(getProgramPath('provision'));
+  const colonnade = createRunner(getCliPath());
 
   const nats = await startCompanyNats(dir, owner);
   const redis = await startCompanyRedis(dir, owner);

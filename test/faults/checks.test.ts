@@ -145,10 +145,8 @@ const findRefusalViolations = async (code: ErrorCode, message = '') =>
   );
 
 test("detects merged pillars with a torn value, an undecrypted secret, or another minion's value", async () => {
-  const [plain, secret] = [
-    webRegisters.find((register) => !register.isSecret),
-    webRegisters.find((register) => register.isSecret),
-  ];
+  const plain = webRegisters.find((register) => !register.isSecret);
+  const secret = webRegisters.find((register) => register.isSecret);
   assert.ok(plain && secret);
   assert.deepEqual(await findPillarViolations(buildCompletePillar()), []);
   const { float: _, ...torn } = buildRegisterValue('w1-1', undefined) as Record<string, Value>;

@@ -34,7 +34,8 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
     },
   });
   resources.use(stack);
-  const [host, [faulty, healthy]] = [faultyHost, stack.mergers];
+  const host = faultyHost;
+  const [faulty, healthy] = stack.mergers;
   assert.ok(host && faulty && healthy && stack.secrets.bridgeKey);
   const credentials = await registerMaster(
     createApiClient(stack.api.url, stack.secrets.adminToken),

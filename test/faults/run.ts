@@ -189,7 +189,9 @@ async function runFaultPlan(
 ) {
   const deadlineMs = performance.now() + limitMs;
   const faultsByKind: FaultRunResult['faultsByKind'] = {};
-  let [faults, longestRecoveryMs, reportedCount] = [0, 0, 0];
+  let faults = 0;
+  let longestRecoveryMs = 0;
+  let reportedCount = 0;
   const recentSteps: FaultStep[] = [];
   const recover = async () => {
     const tookMs = await waitForRecovery(system, history, probe, recentSteps);

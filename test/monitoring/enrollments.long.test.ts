@@ -25,7 +25,8 @@ for (const [path, holder, slots] of [
 ] as const) {
   test(`${path} drops an expired enrollment, but never one with a host key`, async () => {
     const create = `POST ${path}/enrolments`;
-    const [used, unused] = [await sendOk(admin, create), await sendOk(admin, create)];
+    const used = await sendOk(admin, create);
+    const unused = await sendOk(admin, create);
     for (let count = 2; count < slots; count++) await sendOk(admin, create);
     assert.equal((await readCredential(unused))?.expiresAtMs, Date.parse(String(unused.expires_at)));
     const { key } = await sendOk(withToken(used.token), 'POST /identity/enrol', { secret: 'A'.repeat(43) });

@@ -44,7 +44,8 @@ const shop = await register('shop', { types: [{ type: 'order' }] });
 const poller = await register('poller', { subscription: { events } });
 const reader = await register('reader', { subscription: { events } });
 await register('pushed', { subscription: { events, webhook: origin } });
-const [shopNats, readerNats] = [await shop.login(), await reader.login()];
+const shopNats = await shop.login();
+const readerNats = await reader.login();
 const inbox = await eventually('an inbox', () =>
   jetstream(readerNats).consumers.get('INBOX_reader', 'reader'),
 );

@@ -139,10 +139,8 @@ describe('flows', { concurrency: true }, () => {
   });
 
   test('merges and HTTP requests that keep failing are reported, and clear without more traffic', async () => {
-    const [bridge, strictBridge] = [
-      world.bridge(await world.addMaster('salt')),
-      world.bridge(await world.addMaster('strict')),
-    ];
+    const bridge = world.bridge(await world.addMaster('salt'));
+    const strictBridge = world.bridge(await world.addMaster('strict'));
     await waitUntilPasses('a merge', async () =>
       assert.ok((await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'base' })).ok),
     );
@@ -193,10 +191,8 @@ describe('flows', { concurrency: true }, () => {
   });
 
   test('a hook that hangs is reported before it is killed, and its reader still counts as active', async () => {
-    const [hook, releaseFile] = [
-      path.join(stack.hooksDir, 'pillar-changed', '10-hangs'),
-      path.join(dir, 'end'),
-    ];
+    const hook = path.join(stack.hooksDir, 'pillar-changed', '10-hangs');
+    const releaseFile = path.join(dir, 'end');
     await mkdir(path.dirname(hook), { recursive: true });
     const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${releaseFile} ]; do sleep 1; done\n`;
     await writeFile(hook, script, { mode: 0o755 });

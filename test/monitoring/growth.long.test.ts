@@ -95,7 +95,8 @@ test('an audit log that will not reach its configured age is a warning', async (
 });
 
 test('retention waits until a new date has held for a day', async () => {
-  const [task, token] = [await createTask({ expires_in_s: 3600 }), await createToken('early')];
+  const task = await createTask({ expires_in_s: 3600 });
+  const token = await createToken('early');
   await host.setClockAhead(30 * DAY_MS);
   for (let round = 0; round < 2; round++) await advanceTime(2 * HOUR_MS);
   const find = async () => [
@@ -109,10 +110,12 @@ test('retention waits until a new date has held for a day', async () => {
 });
 
 test('retention deletes old tasks, tokens and pending minions, and keeps whatever is still needed', async () => {
-  const [endedTask, liveTask] = [await createTask(), await createTask()];
+  const endedTask = await createTask();
+  const liveTask = await createTask();
   const recent = await createTask({ expires_in_s: 3 * 86_400 - 3600 });
   await sendOk(admin, `POST /tasks/${endedTask}/state`, { state: 'succeeded' });
-  const [idle, valid] = [await createToken('idle'), await createToken('valid', 30 * 86_400)];
+  const idle = await createToken('idle');
+  const valid = await createToken('valid', 30 * 86_400);
   const presented = await createToken('presented');
   await sendOk(await createToken('maker'), 'POST /tokens', { sub: 'made', roles: ['viewer'] });
   await propose(await createToken('author'), 'web');

@@ -52,10 +52,8 @@ const ca = createTestCa(scratchDir, 'Own CA');
 const ingest = ca.issue('ingest');
 const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
 const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000', MASTER_SILENCE_S: '8' };
-const [bridgeKeyFile, oldKeyFile] = [
-  path.join(dir, 'secrets/bridge-key'),
-  path.join(scratchDir, 'old-bridge-key'),
-];
+const bridgeKeyFile = path.join(dir, 'secrets/bridge-key');
+const oldKeyFile = path.join(scratchDir, 'old-bridge-key');
 const oldKey = createBridgeKey();
 await writeFile(oldKeyFile, oldKey, { mode: 0o600 });
 const mergerEnv = { BRIDGE_KEY_FILES: `${bridgeKeyFile},${oldKeyFile}` };

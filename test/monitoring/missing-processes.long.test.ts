@@ -146,7 +146,8 @@ test('a Redis replica and a Sentinel that have died, even if the Sentinels may n
     REDIS_SENTINEL_PASSWORD: redis.password,
   });
   await waitForMembersDown(health.fetchReport, 6, []);
-  const [replica, sentinel] = [redis.servers[2], redis.sentinels[2]];
+  const replica = redis.servers[2];
+  const sentinel = redis.sentinels[2];
   assert.ok(replica && sentinel);
   await Promise.all([replica.kill('SIGKILL'), sentinel.kill('SIGKILL')]);
   const lostSentinel = `The Sentinel member 127.0.0.1:${sentinel.port} does not answer`;

@@ -18,7 +18,8 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
   const library = resources.use(await tempDir('redis')).path;
   await copyRedisLibrary(library);
-  const [publishPort, returnPort] = [String(await findFreePort()), String(await findFreePort())];
+  const publishPort = String(await findFreePort());
+  const returnPort = String(await findFreePort());
   // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.
   const groups: number[] = [];
   resources.defer(async () => {

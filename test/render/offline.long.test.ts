@@ -83,11 +83,10 @@ async function compareEstate(estateSeed: number): Promise<void> {
   const rendered = await compilePillars('local', path.join(cli.dir, 'pillar'));
   assert.deepEqual(Object.keys(rendered), Object.keys(grains));
   for (const [id, pillar] of orderedEntries(rendered)) {
-    const [renderedValue, servedValue] = [stripStatus(pillar), stripStatus(served[id])];
-    const [actual, expected] = [
-      stringifyOrdered(fillStandIns(renderedValue, servedValue)),
-      stringifyOrdered(servedValue),
-    ];
+    const renderedValue = stripStatus(pillar);
+    const servedValue = stripStatus(served[id]);
+    const actual = stringifyOrdered(fillStandIns(renderedValue, servedValue));
+    const expected = stringifyOrdered(servedValue);
     const differsAt = actual.split('').findIndex((unit, i) => unit !== expected[i]);
     const getExcerpt = (text: string) => text.slice(Math.max(0, differsAt - 100), differsAt + 100);
     assert.ok(actual === expected, `${id} differs:\n${getExcerpt(actual)}\n${getExcerpt(expected)}`);

@@ -191,10 +191,8 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     if ('host' in step) members.set(step.host, step.collections);
 
     for (const [host, collections] of members) {
-      const [wasProtected, isProtected] = [
-        previousMembers.get(host)?.includes('prod'),
-        collections.includes('prod'),
-      ];
+      const wasProtected = previousMembers.get(host)?.includes('prod');
+      const isProtected = collections.includes('prod');
       if (!wasProtected && !isProtected) continue;
       const after = await merge(host);
       for (const [medium, review] of Object.entries(reviews)) {
@@ -225,7 +223,8 @@ function editFiles(folder: string, step: Edit, word: string): string[] | undefin
     document.set('collections', step.collections);
     return save(['minion', 'set', 'm', step.host, ...step.collections.flatMap((id) => ['--collection', id])]);
   }
-  const [keyPath, text] = [['pillars', step.name], SHAPES[step.shape](word)];
+  const keyPath = ['pillars', step.name];
+  const text = SHAPES[step.shape](word);
   const target = [
     step.name,
     '--force',
@@ -259,7 +258,8 @@ function assertComplete(
   const kinds: string[] = [];
   const missing: string[] = [];
   for (const name of new Set([...before.keys(), ...after.keys()])) {
-    const [previous, current] = [before.get(name), after.get(name)];
+    const previous = before.get(name);
+    const current = after.get(name);
     if (hasFailure(current) && !hasFailure(previous)) {
       assert.ok(isListed(/^Broken references/u, name), formatMessage(`${name} breaks`));
       kinds.push('broken');

@@ -65,7 +65,8 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
   };
 
   const random = createRandom(seed);
-  let [applied, before] = [undefined as GeneratedEstate | undefined, await compileAll()];
+  let applied = undefined as GeneratedEstate | undefined;
+  let before = await compileAll();
   const stats = { commits: 0, withEffects: 0, rows: 0, refused: 0 };
   while (stats.commits < COMMITS) {
     const estate = structuredClone(applied) ?? generateEstate(random);
@@ -93,7 +94,8 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
     } catch (cause) {
       throw new Error(`${git('show', '--unified=9')}`, { cause });
     }
-    [applied, before] = [estate, after];
+    applied = estate;
+    before = after;
     stats.commits += 1;
     stats.withEffects += Number(effects.affected > 0);
     stats.rows += effects.changes.length;
@@ -154,7 +156,8 @@ function listDifferences(previous: ValueObject, current: ValueObject): string[] 
   // The rest of the `colonnade` key describes the response.
   const names = new Set([previous, current].flatMap(Object.keys)).difference(new Set(['colonnade']));
   const values = [...names].flatMap((name) => {
-    const [before, after] = [previous[name], current[name]];
+    const before = previous[name];
+    const after = current[name];
     if (before === undefined || after === undefined) return formatChange({ path: name, before, after });
     return diffValues(before, after).changes.map((change) =>
       formatChange({ ...change, path: name + change.path.replaceAll('/', ':') }),

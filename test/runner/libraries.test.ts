@@ -33,7 +33,8 @@ async function inspect(libraries: string | undefined) {
 
 test('a bundled module has the exports of its source, and every way to import it gives the same objects', async () => {
   await bundleLibraries(root);
-  const [source, bundled] = [await inspect(undefined), await inspect(process.env.COLONNADE_TEST_LIBRARIES)];
+  const source = await inspect(undefined);
+  const bundled = await inspect(process.env.COLONNADE_TEST_LIBRARIES);
   assert.match(source.stack, /file-scope\.ts/u);
   assert.match(bundled.stack, /contracts\.js/u);
   assert.deepEqual(bundled.names, source.names);

@@ -129,7 +129,8 @@ describe('the soak run', () => {
 });
 
 it('a release needs a result from every suite that runs a file, at the current version', async () => {
-  const [quick, long] = ['test/quick.test.ts', 'test/slow.long.test.ts'];
+  const quick = 'test/quick.test.ts';
+  const long = 'test/slow.long.test.ts';
   await using tree = await createFixtureTree({
     [quick]: `import './switch.ts';\n${buildTestSource()}`,
     'test/switch.ts': SOAK_SWITCH,

@@ -76,7 +76,8 @@ export function sortLongestFirst<File>(
  * @returns the average number of idle cores
  */
 async function countIdleCores(): Promise<number> {
-  const [readCpuUsage, startedMs] = [trackCpuUsage(), performance.now()];
+  const readCpuUsage = trackCpuUsage();
+  const startedMs = performance.now();
   await delay(SAMPLE_MS);
   return readCpuUsage().idleMs / (performance.now() - startedMs);
 }

@@ -66,7 +66,8 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
 
   test('every minion gets what Salt.Box gave it, and a second run changes nothing', async () => {
     const { saltBox, key, colonnade } = world;
-    const [empty, source] = [await readClock(), await hashDatabase(saltBox.db)];
+    const empty = await readClock();
+    const source = await hashDatabase(saltBox.db);
     const plan = await adopt(0, ...saltBox.from, ...key, '--dry-run');
     assert.match(plan, /pillars: 18 new/u);
     assert.match(plan, /left out: pillar minion_id:gone;master:m1 motd \(\w{24}\): its minion was deleted/u);

@@ -140,7 +140,8 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
       inspectClaim: (claim: Awaited<ReturnType<typeof readClaim>>) => Promise<boolean>,
     ) => {
       const attempt = await sendAndSettle(1, async (replyChannels) => {
-        let [isOver, wasSeen] = [false, false];
+        let isOver = false;
+        let wasSeen = false;
         const watch = async () => {
           for (; !isOver && !wasSeen; await delay(10))
             wasSeen = await inspectClaim(await readClaim(replyChannels[0]));

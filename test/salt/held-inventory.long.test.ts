@@ -10,7 +10,8 @@ import { waitFor } from '../support/wait-for.ts';
 import { findSaltSkipReason } from './full-stack.ts';
 
 /** The runner sends inventories in the order of these IDs. */
-const [PROTECTED, OTHER] = ['shop-1', 'web-1'];
+const PROTECTED = 'shop-1';
+const OTHER = 'web-1';
 const NEW_SITE = 'amsterdam-2';
 const HELD_LOG_PATTERN = /the inventory of m1\/shop-1 is held by the protection prod\. .*: (colonnade .*)$/mu;
 

@@ -102,7 +102,8 @@ export async function tryBranchOnMinion(version: SaltVersion, salt: Salt): Promi
   const before = { [file]: 'pillars:\n  relay:\n    port: 25\n    tls: true\n    login: !secret\n' };
   const { shell } = await openBranch(resources, version, before, { [file]: changed });
 
-  const [top, marker] = [path.join(salt.dir, 'states', 'top.sls'), path.join(salt.dir, 'applied')];
+  const top = path.join(salt.dir, 'states', 'top.sls');
+  const marker = path.join(salt.dir, 'applied');
   const original = await readFile(top);
   resources.defer(() => writeFile(top, original));
   await writeFile(top, "base: {'*': [tried]}");

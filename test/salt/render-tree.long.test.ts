@@ -91,7 +91,9 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
   const requirements = await readRequirements(path.join(import.meta.dirname, `requirements-${version}.txt`));
   const python = await ensureVenv(`salt-${version}`, requirements);
   const out = path.join(dir.path, 'pillar');
-  const [rawJson, marked, last] = ['{"b":1,"2":1.0}', parseValue(MARKED), 'ends with\na newline\n'];
+  const rawJson = '{"b":1,"2":1.0}';
+  const marked = parseValue(MARKED);
+  const last = 'ends with\na newline\n';
   const values = {
     zz: last,
     u: attachRawJson({}, rawJson),

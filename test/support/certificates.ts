@@ -29,7 +29,8 @@ export async function createTestAuthority(dir: string, name: string) {
     /** Issues a certificate that works for a client with this common name, and for a server at `names`. */
     async issue(commonName: string, names = ['IP:127.0.0.1', 'DNS:localhost']): Promise<CertificateFiles> {
       const files = getCertificatePaths(dir, `${name}-${commonName}`);
-      const [request, extensions] = [`${files.certFile}.csr`, `${files.certFile}.ext`];
+      const request = `${files.certFile}.csr`;
+      const extensions = `${files.certFile}.ext`;
       await generateKey(files.keyFile);
       await writeFile(
         extensions,

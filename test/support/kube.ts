@@ -49,7 +49,9 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
   const programs = await findKube();
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('kube')).path;
-  const [etcdPort, peerPort, port] = [await findFreePort(), await findFreePort(), await findFreePort()];
+  const etcdPort = await findFreePort();
+  const peerPort = await findFreePort();
+  const port = await findFreePort();
   startup.use(await startEtcd(programs.etcd, dir, etcdPort, peerPort));
   const auditLog = path.join(dir, 'audit.log');
   const args = await prepareApiserverFlags(dir, etcdPort, port, auditLog, options);
@@ -90,7 +92,8 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
 }
 
 function startEtcd(command: string, dir: string, port: number, peerPort: number): Promise<Child> {
-  const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
+  const client = `http://127.0.0.1:${port}`;
+  const peer = `http://127.0.0.1:${peerPort}`;
   return startChild({
     command,
     args: [

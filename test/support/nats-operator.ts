@@ -19,7 +19,8 @@ const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 /** @param limits the account's limits, as they are named in its JWT */
 export function createNatsOperator(limits: object = { disk_storage: -1 }): NatsOperator {
   const operator = toKey(nkeys.createOperator());
-  const [system, account] = [toKey(nkeys.createAccount()), toKey(nkeys.createAccount())];
+  const system = toKey(nkeys.createAccount());
+  const account = toKey(nkeys.createAccount());
   const issueAccount = (key: Key, name: string, accountLimits: object) =>
     issueJwt(operator, key, name, { type: 'account', limits: { ...UNLIMITED, conn: -1, ...accountLimits } });
   return {

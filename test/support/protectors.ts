@@ -58,7 +58,9 @@ export async function flushTpm(dir: string): Promise<void> {
 
 /** Changes PCR 7 with TPM2_PCR_Extend, as an update of shim or of the Secure Boot lists does. */
 export async function changeSecureBootState(dir: string): Promise<void> {
-  const [header, pcr, emptyPassword] = ['80020000004100000182', '00000007', '00000009400000090000000000'];
+  const header = '80020000004100000182';
+  const pcr = '00000007';
+  const emptyPassword = '00000009400000090000000000';
   const code = await sendToTpm(dir, `${header}${pcr}${emptyPassword}00000001000b${'ab'.repeat(32)}`);
   if (code !== 0) throw new Error(`the TPM refused to extend PCR 7, with code ${code}`);
 }

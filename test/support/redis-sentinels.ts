@@ -83,7 +83,8 @@ function readReplicaDirective(dir: string, first: RedisServer | undefined): stri
 async function startSentinel(binary: string, dir: string, primary: RedisServer): Promise<Sentinel> {
   await mkdir(dir);
   const port = await findFreePort();
-  const [file, logFile] = [path.join(dir, 'sentinel.conf'), path.join(dir, 'sentinel.log')];
+  const file = path.join(dir, 'sentinel.conf');
+  const logFile = path.join(dir, 'sentinel.log');
   const lines = [
     ...[`port ${port}`, `bind ${HOST}`, `dir ${dir}`, `requirepass ${primary.adminPassword}`],
     `sentinel monitor ${NAME} ${HOST} ${primary.port} 2`,

@@ -12,7 +12,8 @@ type Run = (shell: TourShell, stop: AbortController) => Promise<unknown>;
 /** Runs a tour of three steps, with `run` as the second. */
 async function runTourWith(run: Run) {
   await using dir = await tempDir('steps');
-  const [stream, stop] = [new PassThrough(), new AbortController()];
+  const stream = new PassThrough();
+  const stop = new AbortController();
   const narrator = createNarrator(stream);
   const shell = await createShell({ dir: dir.path, env: process.env, narrator, signal: stop.signal });
   const runs: Run[] = [() => shell.run('echo first', 'first'), run, () => shell.run('echo last', 'last')];

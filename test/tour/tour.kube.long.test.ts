@@ -17,7 +17,8 @@ const ROOT = path.join(import.meta.dirname, '../..');
 async function startTour(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('t')).path;
-  const [logFile, TMPDIR] = [path.join(dir, 'output'), path.join(dir, 'tmp')];
+  const logFile = path.join(dir, 'output');
+  const TMPDIR = path.join(dir, 'tmp');
   await mkdir(TMPDIR);
   const child = resources.use(
     await startChild({

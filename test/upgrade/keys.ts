@@ -24,7 +24,8 @@ export function testKeyCompatibility(commit: string): void {
     await using dir = await tempDir('bridge-key');
     const contracts = await importReleased<typeof Contracts>('contracts');
     const released = await importReleased<typeof Seals>('contracts/bridge-seal');
-    const [file, privateKey] = [path.join(dir.path, 'bridge-key'), contracts.createBridgeKey()];
+    const file = path.join(dir.path, 'bridge-key');
+    const privateKey = contracts.createBridgeKey();
     await writeFile(file, privateKey, { mode: 0o600 });
     const sender = await released.setUpSender(contracts.derivePublicBridgeKey(privateKey, file), 'east');
     const request = released.sealRequest(sender, 'the request');
@@ -39,7 +40,8 @@ export function testKeyCompatibility(commit: string): void {
     skip: skipWithoutPrograms('age'),
   }, async (t) => {
     await using dir = await tempDir('root-key');
-    const [file, recovery] = [path.join(dir.path, 'colonnade.yaml'), path.join(dir.path, 'recovery')];
+    const file = path.join(dir.path, 'colonnade.yaml');
+    const recovery = path.join(dir.path, 'recovery');
     const open = (version: typeof deploy, recoveryKey?: string) =>
       version.openInstallation(file, {
         version: '1',

@@ -33,7 +33,8 @@ const releasedStore = await import(path.join(release, 'packages/estate-store/src
 
 test('release 0.2 refuses an estate with reviews, and its copy, until they are disabled', async () => {
   await using dir = await tempDir('reviews');
-  const [file, copy] = [path.join(dir.path, 'estate.sqlite'), path.join(dir.path, 'copy.sqlite')];
+  const file = path.join(dir.path, 'estate.sqlite');
+  const copy = path.join(dir.path, 'copy.sqlite');
   await using store = await openSqliteStore({ path: file });
   await using running = await releasedStore.openSqliteReader({ path: file });
   const switchReviews = (isOn: boolean) =>
@@ -103,14 +104,13 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
 }, async () => {
   await using world = await startApiWorld();
   const main = path.join(await installRelease(RELEASES['0.3']), 'services/pillar-api/src/main.ts');
-  const [old, current] = [(await world.startApi({}, main)).url, world.api.url];
+  const old = (await world.startApi({}, main)).url;
+  const current = world.api.url;
   const withUrl = (url: string, user: ApiUser) => ({ ...user, url });
   const root = { token: world.adminToken, url: old };
   await sendOk(root, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
-  const [lead, deputy] = [
-    await createToken(root, 'lead', 'admin'),
-    await createToken(root, 'deputy', 'viewer'),
-  ];
+  const lead = await createToken(root, 'lead', 'admin');
+  const deputy = await createToken(root, 'deputy', 'viewer');
   const editor = await createToken(root, 'editor', 'editor');
   await sendOk(root, 'POST /collections', { id: 'prod', name: 'prod' });
   await sendOk(root, 'POST /masters', { id: 'east' });

@@ -41,7 +41,8 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
     { dir, release, storeUrl },
     owner,
   );
-  const [history, canary] = [createHistory(), buildCanary(1)];
+  const history = createHistory();
+  const canary = buildCanary(1);
   const clients = await startClients(system, history, {
     seed: 1,
     canary,
@@ -87,7 +88,8 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
 
 /** Waits until the operators and masters have used the processes that are currently running. */
 async function waitForLoad(history: RunHistory): Promise<void> {
-  const [operations, merges] = [history.operations.length + 8, history.merges.length + 8];
+  const operations = history.operations.length + 8;
+  const merges = history.merges.length + 8;
   const hasWorked = () => history.operations.length >= operations && history.merges.length >= merges;
   await waitFor('requests and merges', hasWorked, { limitMs: 60_000 }).finally(() =>
     assertNoFailure(history),

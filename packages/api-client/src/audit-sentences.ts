@@ -180,7 +180,8 @@ export function describeMove(
   from: PillarLocation,
   to: PillarLocation,
 ): Pick<AuditSentence, 'object' | 'where'> {
-  const [name, scope] = [formatName(to.name), formatScopeName(to.pillarenv)];
+  const name = formatName(to.name);
+  const scope = formatScopeName(to.pillarenv);
   if (from.pillarenv === to.pillarenv) return { object: from.name, where: ` to ${name} in ${scope}` };
   const renameSuffix = from.name === to.name ? '' : ` as ${name}`;
   return { object: from.name, where: ` from ${formatScopeName(from.pillarenv)} to ${scope}${renameSuffix}` };

@@ -66,7 +66,8 @@ function isInRange({ kind, seq }: JournalRecord, { from, to }: SequenceRange): b
 }
 
 export function createEventMatcher(query: AuditLogQuery): (event: ParsedEvent) => boolean {
-  const [since, until] = [parseOptionalTime(query.since), parseOptionalTime(query.until)];
+  const since = parseOptionalTime(query.since);
+  const until = parseOptionalTime(query.until);
   const { auditID, user, verb, resource, namespace, name } = query;
   return (event) => {
     const object = (event.objectRef ?? {}) as Record<string, unknown>;

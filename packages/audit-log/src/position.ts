@@ -99,7 +99,10 @@ async function bisect(journal: string, isBefore: (record: RecordWithOffset) => b
     const middle = Math.floor((low + high) / 2);
     const record = await readFirstRecordFrom(journal, middle);
     if (record !== undefined && isBefore(record)) low = record.offset + 1;
-    else [high, offset] = [middle, record?.offset ?? offset];
+    else {
+      high = middle;
+      offset = record?.offset ?? offset;
+    }
   }
   return offset;
 }

@@ -87,7 +87,8 @@ function insertStretch(
   const index = stretches.findLastIndex(({ from }) => from < added.to) + 1;
   // The writer or another search has already noted this range.
   if ((stretches[index - 1]?.to ?? 0) > added.from) return stretches;
-  const [start, end] = [Math.max(0, index - 1), index + 1];
+  const start = Math.max(0, index - 1);
+  const end = index + 1;
   const joined: RoutineStretch[] = [];
   for (const stretch of [...stretches.slice(start, index), added, ...stretches.slice(index, end)])
     appendStretch(joined, stretch);

@@ -86,10 +86,8 @@ export function isUnchanged({ annotations }: ParsedEvent): boolean {
 
 /** Returns the annotations that say what a write did and why. */
 export function getEventNotes({ annotations }: ParsedEvent): AuditEntry['notes'] {
-  const [repository, commit] = [
-    getStringField(annotations, AUDIT_REPOSITORY),
-    getStringField(annotations, AUDIT_COMMIT),
-  ];
+  const repository = getStringField(annotations, AUDIT_REPOSITORY);
+  const commit = getStringField(annotations, AUDIT_COMMIT);
   const summaryParts = [
     repository && `repository: ${repository}`,
     commit && `commit: ${commit.slice(0, COMMIT_CHARS)}`,
@@ -105,10 +103,8 @@ export function getEventNotes({ annotations }: ParsedEvent): AuditEntry['notes']
 /** Returns the outcome of a change, along with the other details in its record. */
 export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
   const { annotations } = event;
-  const [proposal, author] = [
-    getStringField(annotations, AUDIT_PROPOSAL),
-    getStringField(annotations, AUDIT_AUTHOR),
-  ];
+  const proposal = getStringField(annotations, AUDIT_PROPOSAL);
+  const author = getStringField(annotations, AUDIT_AUTHOR);
   // Records from before 0.4.0 have no result, but the status still tells a proposal from a write.
   const result =
     getStringField(annotations, AUDIT_RESULT) || (proposal && getStatusCode(event) === 202 ? 'proposed' : '');
@@ -116,10 +112,8 @@ export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' 
 }
 
 function getEventFacts({ annotations }: ParsedEvent): AuditEntry['facts'] {
-  const [environment, cause] = [
-    getStringField(annotations, AUDIT_ENVIRONMENT),
-    getStringField(annotations, AUDIT_CAUSE),
-  ];
+  const environment = getStringField(annotations, AUDIT_ENVIRONMENT);
+  const cause = getStringField(annotations, AUDIT_CAUSE);
   const getLocation = ({ pillarenv, name }: Record<'pillarenv' | 'name', string>) => ({
     pillarenv: getStringField(annotations, pillarenv),
     name: getStringField(annotations, name),

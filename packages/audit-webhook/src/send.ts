@@ -48,7 +48,8 @@ const isRefused = (attempt: Attempt): attempt is { status: number } =>
 /** Creates the function that sends lists to one webhook, one list at a time. */
 export function createListSender(baseOptions: SendOptions): SendList {
   let lastDelivered: WebhookEvent | undefined;
-  let [consecutiveRejections, failures] = [0, 0];
+  let consecutiveRejections = 0;
+  let failures = 0;
   const options: SendOptions = {
     ...baseOptions,
     onFailure(error, attempt) {

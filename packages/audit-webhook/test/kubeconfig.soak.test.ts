@@ -62,8 +62,10 @@ describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () 
 /** Returns valid and invalid values for each field. */
 async function createFieldValues(folder: string) {
   const authority = await createTestAuthority(folder, 'ca');
-  const [certificate, otherCertificate] = [await authority.issue('one'), await authority.issue('other')];
-  const [empty, token] = [path.join(folder, 'empty'), path.join(folder, 'token')];
+  const certificate = await authority.issue('one');
+  const otherCertificate = await authority.issue('other');
+  const empty = path.join(folder, 'empty');
+  const token = path.join(folder, 'token');
   await writeFile(empty, '');
   await writeFile(token, 'abc\n');
   const encode = (bytes: Buffer | string) => Buffer.from(bytes).toString('base64');

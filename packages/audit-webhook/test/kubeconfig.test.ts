@@ -146,7 +146,8 @@ describe('a kubeconfig file', { skip }, () => {
   });
 
   test('has its renewed client certificate used while the old one still works', async () => {
-    const [current, next] = [await authority.issue('current'), await authority.issue('next')];
+    const current = await authority.issue('current');
+    const next = await authority.issue('next');
     const user = { 'client-certificate': current.certFile, 'client-key': current.keyFile };
     using client = createReloadingWebhookClient(await writeKubeconfig(dir.path, withCa(), user), () => {});
     const postAndGetClientName = async () => {
@@ -169,7 +170,8 @@ describe('a kubeconfig file', { skip }, () => {
     const encodedTwice = Buffer.from(encodedOnce).toString('base64');
     const { certFile, keyFile } = client;
     const readBase64 = async (file: string) => (await readFile(file)).toString('base64');
-    const [cert, key] = [await readBase64(certFile), await readBase64(keyFile)];
+    const cert = await readBase64(certFile);
+    const key = await readBase64(keyFile);
     const ca = withCa();
     return [
       [

@@ -47,7 +47,8 @@ export async function consumeWindow(
   const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recordRecovery() });
   /** Messages stay here until they are planned, so that a failure loses none. */
   const batch: Delivery[] = [];
-  let [isFirst, failures] = [true, 0];
+  let isFirst = true;
+  let failures = 0;
   while (!signal.aborted) {
     try {
       const maxMessages = await window.waitForCapacity(consumer.maxAckPending);
@@ -60,7 +61,8 @@ export async function consumeWindow(
       if (batch.length === 0) continue;
       const tasks = await options.plan(batch.sort((a, b) => a.seq - b.seq));
       for (const [index, delivery] of batch.splice(0).entries()) window.add(delivery, tasks[index] ?? {});
-      [isFirst, failures] = [false, 0];
+      isFirst = false;
+      failures = 0;
     } catch (error) {
       failures += 1;
       await pause(onFailure(error, failures), signal);

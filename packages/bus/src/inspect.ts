@@ -298,7 +298,8 @@ async function readConsumerLags(connection: NatsConnection, timeout: number): Pr
       .catch((error) => (isNotPermitted(error) ? undefined : ignoreNotFound(name)(error)));
     if (info === undefined) return [];
     const { num_pending: pending, num_ack_pending: unacknowledged, num_waiting: readers } = info;
-    const [redelivered, handledSeq] = [info.num_redelivered, info.ack_floor.stream_seq];
+    const redelivered = info.num_redelivered;
+    const handledSeq = info.ack_floor.stream_seq;
     return [{ stream, name, pending, unacknowledged, readers, redelivered, handledSeq }];
   });
   return (await Promise.all(requests)).flat();

@@ -5,7 +5,9 @@ import { createReplyKeys } from './sealed-reply.ts';
 const reply = Buffer.from('{"value":"secret"}');
 
 test('only the requesting process can decrypt an answer', () => {
-  const [requester, server, thief] = [createReplyKeys(), createReplyKeys(), createReplyKeys()];
+  const requester = createReplyKeys();
+  const server = createReplyKeys();
+  const thief = createReplyKeys();
   const sealed = server.seal(requester.publicKey, 'subject', reply);
   assert.ok(!Buffer.from(sealed).includes('secret'));
   assert.deepEqual(requester.open(server.publicKey, 'subject', sealed), reply);

@@ -39,7 +39,8 @@ for (const name of ['file', 'file.part']) {
 
 test('writes to a folder that is writable but not readable', async () => {
   await using dir = await tempDir('new-file');
-  const [originalCwd, isRoot] = [process.cwd(), process.geteuid?.() === 0];
+  const originalCwd = process.cwd();
+  const isRoot = process.geteuid?.() === 0;
   await chmod(dir.path, 0o333);
   // Write as another user, because root can read every folder. Use a relative path, because that user may not be able
   // to traverse the full one.

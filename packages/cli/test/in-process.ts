@@ -20,7 +20,8 @@ export async function runInProcess(
   args: readonly string[],
   { stdin = '', ...options }: CommandContext & { stdin?: string },
 ): Promise<PipedResult> {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
   const input = Readable.from([Buffer.from(stdin)], { objectMode: false });
   const [code, out, err] = await Promise.all([
     enqueueRun(args, options, { stdin: input, stdout, stderr }),

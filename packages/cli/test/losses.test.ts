@@ -92,7 +92,8 @@ test('warns instead of asking once input has ended', async () => {
 });
 
 test('technique write asks before it deletes a file', { skip }, async () => {
-  const [source, target] = [path.join(dir, 'motd'), path.join(dir, 'techniques/c/motd/1')];
+  const source = path.join(dir, 'motd');
+  const target = path.join(dir, 'techniques/c/motd/1');
   execFileSync('git', ['init', '--quiet', dir]);
   await mkdir(source);
   await writeFile(path.join(source, 'technique.yaml'), 'instances: one');

@@ -183,11 +183,9 @@ test('stand-ins are stable, marked and usable', { skip }, async (t) => {
   const output = await render('--minion web-1 --minion web-2');
   const listedPaths = [...output.matchAll(/^ {2}(\S+) \(/gmu)].map(([, name]) => name);
   assert.deepEqual(listedPaths, ['license', 'nginx', 'vault', 'db:port', 'db:users:0:word']);
-  const [{ db, nginx, license }, otherDb, firstSls] = [
-    readPillar('web-1'),
-    readPillar('web-2').db,
-    readSls('web-1'),
-  ];
+  const { db, nginx, license } = readPillar('web-1');
+  const otherDb = readPillar('web-2').db;
+  const firstSls = readSls('web-1');
   assert.deepEqual(nginx, { user: 'www' });
   assert.match(db.admin.previous, /^STANDIN[a-z0-9]{13}$/u);
   for (const text of [license, db.port, db.url, ...Object.values(db.ssh), ...Object.values(db.tls)])

@@ -141,7 +141,8 @@ async function checkStreams(
 }
 
 export function checkStream(site: Installation, stream: StreamInfo): string {
-  const [copies, expectedCopies] = [listCurrentReplicas(site, stream).length, listHosts(site, 'nats').length];
+  const copies = listCurrentReplicas(site, stream).length;
+  const expectedCopies = listHosts(site, 'nats').length;
   const fill = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
   const percent = Math.round((100 * fill.bytes) / fill.maxBytes);
   const text = `${copies} of ${formatQuantity(expectedCopies, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;

@@ -312,10 +312,8 @@ export function describeInstanceChange(
   current: InstalledInstance | undefined,
 ): string | undefined {
   if (current === undefined) return 'install';
-  const [desiredFiles, currentFiles] = [
-    keyByOperatorPaths({ ...current, files }),
-    keyByOperatorPaths(current),
-  ];
+  const desiredFiles = keyByOperatorPaths({ ...current, files });
+  const currentFiles = keyByOperatorPaths(current);
   const changed = Object.keys(desiredFiles).filter((name) => desiredFiles[name] !== currentFiles[name]);
   const removed = Object.keys(currentFiles).filter((name) => !Object.hasOwn(desiredFiles, name));
   if (current.started === desiredDigest)

@@ -49,7 +49,8 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
 
 test('an expired CA fails only if it issued the certificate beside it', { skip }, async (t) => {
   await using dir = await tempDir('certificate-files');
-  const [issuer, unrelated] = [createTestCa(dir.path, 'issuer'), createTestCa(dir.path, 'unrelated')];
+  const issuer = createTestCa(dir.path, 'issuer');
+  const unrelated = createTestCa(dir.path, 'unrelated');
   const { cert } = issuer.issue('server', {
     notBefore: formatDaysFromNow(-1),
     notAfter: formatDaysFromNow(400),

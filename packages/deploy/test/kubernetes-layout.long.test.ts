@@ -202,7 +202,8 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
 
   for (const isMarked of [true, false]) {
     test(`keep another installation away from ${isMarked ? 'a volume' : 'a volume of 0.5.0'}`, async (t) => {
-      const [right, wrong] = [await createFolder(t), await createFolder(t)];
+      const right = await createFolder(t);
+      const wrong = await createFolder(t);
       const pod = createPod(t, right, 'mongodb');
       if (isMarked) await pod.restart(right);
       else await right.sh('mkdir -p pod/former pod/var/lib/colonnade/mongodb; cp secrets/ca.crt pod/former');

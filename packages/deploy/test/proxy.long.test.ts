@@ -82,7 +82,8 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
   const site = await openSite(stack, t.signal);
   const { ports } = site;
   const dir = await startProxy(stack, site, HOSTS[0]);
-  const [local, peer] = [createApi('local'), createApi('peer')];
+  const local = createApi('local');
+  const peer = createApi('peer');
   const pem = await readFile(path.join(dir, 'tls.pem'));
   const apis = stack.use(new AsyncDisposableStack());
   for (const server of [

@@ -136,7 +136,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       () => open({ ...COMPOSE, sign_in: { people, ...retire } }),
       /needs "people" and "root_key"/u,
     );
-    const [before, after] = [openWithSignIn({ people }), openWithSignIn({ people, ...retire })];
+    const before = openWithSignIn({ people });
+    const after = openWithSignIn({ people, ...retire });
     await checkTokenRetirement(after, []);
     writeDeploymentFiles(before, getPath('out'));
     writeDeploymentFiles(after, getPath('out'));
@@ -144,7 +145,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
     const buildInstalled = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
       ({ part, host: 'a', files: buildServiceFiles(site, part, 'a'), started: '' }) as const;
-    const [kms, api] = [buildInstalled(after, 'crypto-kms'), buildInstalled(before, 'pillar-api')];
+    const kms = buildInstalled(after, 'crypto-kms');
+    const api = buildInstalled(before, 'pillar-api');
     // An interrupted run needs no sign-in.
     await checkTokenRetirement(after, [], [kms, api]);
     await assert.rejects(checkTokenRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);

@@ -32,10 +32,8 @@ for (const size of ['small', 'standard']) {
     for (const part of SERVERS) {
       const [host] = listHosts(site, part);
       if (host === undefined) continue;
-      const [files, pod] = [
-        buildInstanceFiles(site, { part, host }),
-        JSON.stringify(buildPartPod(site, part)),
-      ];
+      const files = buildInstanceFiles(site, { part, host });
+      const pod = JSON.stringify(buildPartPod(site, part));
       for (const script of ['alive', 'ready', 'stop'])
         assert.equal(pod.includes(`"${getConfigDir(part)}/${script}"`), script in files, `${part}/${script}`);
     }

@@ -27,7 +27,8 @@ import { checkRuntimeSources, listPendingUploads } from '../src/shipped/upload.t
 
 const skip = skipWithoutPrograms('openssl');
 
-const [ONE_HOST, THREE_HOSTS] = ['hosts: [a]\n', 'hosts: [a, b, c]\n'];
+const ONE_HOST = 'hosts: [a]\n';
+const THREE_HOSTS = 'hosts: [a, b, c]\n';
 const URL = 'mongodb://db.example/pillars?replicaSet=rs0';
 const EXTERNAL_MONGODB = `${THREE_HOSTS}mongodb: ${URL}\n`;
 
@@ -72,7 +73,8 @@ test('a host with adequate programs keeps them, and its start scripts do not cha
 test('a host gets only the programs that are missing or too old, for its architecture', {
   skip,
 }, async (t) => {
-  const [singleHost, cluster] = [await createSite(t, ONE_HOST), await createSite(t, THREE_HOSTS)];
+  const singleHost = await createSite(t, ONE_HOST);
+  const cluster = await createSite(t, THREE_HOSTS);
   const system = { id: 'debian', version: '12', machine: 'aarch64' };
   assert.deepEqual(evaluate(singleHost, { ...STOCK, node: 'v18.19.0' }, { system }).problems, []);
   assert.deepEqual(listUploads(singleHost), ['node arm64', 'nats-server arm64']);
@@ -123,7 +125,8 @@ test('a program that reports no version number is quoted, not called missing', a
 });
 
 test('each distribution gets its own install commands', async (t) => {
-  const [singleHost, cluster] = [await createSite(t, ONE_HOST), await createSite(t, THREE_HOSTS)];
+  const singleHost = await createSite(t, ONE_HOST);
+  const cluster = await createSite(t, THREE_HOSTS);
   const advise = (site: Installation, id: string, version: string, machine = 'x86_64') =>
     evaluate(site, BASE, { system: { id, version, machine } }).advice.join('\n');
   assert.match(advise(singleHost, 'debian', '12'), /apt-get install -y redis-server haproxy$/u);

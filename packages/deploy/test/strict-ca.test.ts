@@ -70,7 +70,8 @@ for folder in sys.argv[1:]:
 async function install(t: TestContext, commands: string) {
   const dir = await tempDir('strict-ca');
   t.after(() => dir[Symbol.asyncDispose]());
-  const [file, cwd] = [path.join(dir.path, 'colonnade.yaml'), path.join(dir.path, 'secrets')];
+  const file = path.join(dir.path, 'colonnade.yaml');
+  const cwd = path.join(dir.path, 'secrets');
   writeFileSync(file, `hosts: [${HOST}]`);
   mkdirSync(cwd);
   execFileSync('sh', ['-ec', commands], { cwd, stdio: 'pipe' });

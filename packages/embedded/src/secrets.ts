@@ -39,7 +39,8 @@ export type InstallationSecrets = {
  * @throws ColonnadeError `misconfigured` if the keyring's root key is missing
  */
 export async function loadSecrets(dir: string, keyring?: string): Promise<InstallationSecrets> {
-  const [kekFile, rootKeyFile] = [path.join(dir, 'pillars-kek'), path.join(dir, 'kms-root-key')];
+  const kekFile = path.join(dir, 'pillars-kek');
+  const rootKeyFile = path.join(dir, 'kms-root-key');
   const hasKeyring = keyring !== undefined && existsSync(keyring);
   if (hasKeyring && !existsSync(rootKeyFile))
     throw new ColonnadeError(

@@ -52,7 +52,8 @@ describe('installOnce', () => {
   it('makes a second run wait instead of building', async () => {
     await using dir = await tempDir('install');
     const target = path.join(dir.path, 'tool');
-    const [building, waiting] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const building = Promise.withResolvers<void>();
+    const waiting = Promise.withResolvers<void>();
     const first = installOnce(target, () => {
       building.resolve();
       return waiting.promise;

@@ -63,18 +63,17 @@ export function addPillars(
   }: { secrets: readonly string[]; sealed: Set<string>; notes: FileWarning[] },
 ): void {
   for (const key of Object.keys(pillars).sort()) {
-    const [name, outline] = [decodeOutlineKey(key), pillars[key] as Value];
+    const name = decodeOutlineKey(key);
+    const outline = pillars[key] as Value;
     if (typeof name !== 'string') {
       problems.push({ file, reason: `the pillar name ${name} is a number; put it in quotes` });
       continue;
     }
     const globs = secrets.filter((glob) => matchesGlob(glob, name));
     for (const glob of globs) matchedSecretGlobs.add(glob);
-    const [record, value, isSecret] = [
-      { kind: 'pillar', ...target, name },
-      outlineToValue(outline),
-      globs.length > 0,
-    ];
+    const record = { kind: 'pillar', ...target, name };
+    const value = outlineToValue(outline);
+    const isSecret = globs.length > 0;
     if (value !== undefined) {
       addRecord(records, problems, file, isSecret ? { ...record, is_secret: true } : record, { value });
       continue;

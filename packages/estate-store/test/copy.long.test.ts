@@ -215,7 +215,8 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
 
   test('a copy from SQLite to MongoDB and back preserves everything and remains usable', async () => {
     const first = await createSeededEstate(newSqliteLocation());
-    const [second, third] = [newMongoLocation(), newSqliteLocation()];
+    const second = newMongoLocation();
+    const third = newSqliteLocation();
     const toMongoReport = await copyStore(first, second);
     const toSqliteReport = await copyStore(second, third);
     assert.deepEqual(toSqliteReport.tables, toMongoReport.tables);

@@ -256,10 +256,8 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
 
   test('picks up a new CA and client certificate at runtime, and ignores an invalid file', async () => {
     await using dir = await tempDir('certs');
-    const [first, next] = [
-      await createTestAuthority(dir.path, 'first'),
-      await createTestAuthority(dir.path, 'next'),
-    ];
+    const first = await createTestAuthority(dir.path, 'first');
+    const next = await createTestAuthority(dir.path, 'next');
     const server = await first.issue('server');
     const clients = path.join(dir.path, 'clients.pem');
     await writeFile(clients, Buffer.concat([await readFile(first.certFile), await readFile(next.certFile)]));

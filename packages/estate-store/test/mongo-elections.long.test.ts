@@ -27,7 +27,8 @@ const captureErrorCode = (promise: Promise<unknown>) =>
 
 /** Keeps writing pillars until it is told to stop. */
 function startWriting(store: EstateStore, name: string) {
-  const [acked, codes] = [new Set<string>(), new Set<string>()];
+  const acked = new Set<string>();
+  const codes = new Set<string>();
   let stopped = false;
   const run = async () => {
     for (let i = 0; !stopped; i++) {

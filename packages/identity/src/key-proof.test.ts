@@ -6,7 +6,8 @@ import { createKeyProof, derivePublicKey } from './key-proof.ts';
 import { createSignInCheck, ROOT_KEY_SUB } from './sign-in.ts';
 
 test('accepts a proof only around the time it was created', async () => {
-  const [key, url] = [randomBytes(32), 'https://pillars.example'];
+  const key = randomBytes(32);
+  const url = 'https://pillars.example';
   const check = createSignInCheck(zSignInSettings.parse({ url, root_public_key: derivePublicKey(key) }));
   const proof = await createKeyProof(key, ROOT_KEY_RULE, url);
   const checkAfter = (minutes: number) =>

@@ -192,7 +192,8 @@ async function checkPerson(
     );
   const identity = { kind: 'person', issuer, subject: requireSubject(claims, PERSON_WORDING) } as const;
 
-  const [hasName, hasGroups] = [hasNameClaims(claims, nameClaim), hasGroupsClaim(claims, groupsClaim)];
+  const hasName = hasNameClaims(claims, nameClaim);
+  const hasGroups = hasGroupsClaim(claims, groupsClaim);
   const url = discovered.userInfoUrl();
   const usedUserInfo = !(hasName && hasGroups) && url !== undefined && accessToken !== undefined;
   const missingClaim = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;

@@ -49,7 +49,10 @@ export function createTaskView(options: TaskViewOptions): TaskView {
   const readNewEntries = async (): Promise<void> => {
     // A recreated bucket restarts its sequence at 1, so it would appear to have no new entries. Read from the
     // beginning.
-    if (isStale()) [seq, liveTasks] = [0, new Map()];
+    if (isStale()) {
+      seq = 0;
+      liveTasks = new Map();
+    }
     const requestedAtMs = performance.now();
     for (const entry of await read(seq)) {
       seq = entry.seq;

@@ -48,7 +48,8 @@ function sealRaw(plaintext: Buffer): Value {
     const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(aad));
     return Buffer.concat([cipher.update(data), cipher.final(), cipher.getAuthTag()]).toString('base64');
   };
-  const [nonce, wrapNonce] = [randomBytes(12), randomBytes(12)];
+  const nonce = randomBytes(12);
+  const wrapNonce = randomBytes(12);
   return {
     $enc: {
       v: 1n,

@@ -144,7 +144,8 @@ test('lists overridden values in the order in which they would win', () => {
 });
 
 test('a scope applied twice does not override itself', () => {
-  const [low, high] = [pillar('p1', 's1', 'x'), pillar('p2', 's2', 'x')];
+  const low = pillar('p1', 's1', 'x');
+  const high = pillar('p2', 's2', 'x');
   const rows: Record<string, PillarRecord[]> = { s1: [low], s2: [high] };
   const merged = mergeScopes(['s1', 's2', 's1'], (scope) => rows[scope] ?? []);
   assert.deepEqual(merged.get('x'), { winner: low, overrode: [high] });

@@ -19,7 +19,8 @@ for (const replace of [replaceFile, replaceFileSync]) {
 
   test(`${replace.name} overwrites an old draft without inheriting its mode`, async () => {
     await using dir = await tempDir('replace');
-    const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
+    const file = path.join(dir.path, 'file');
+    const draft = path.join(dir.path, 'draft');
     await writeFile(draft, 'left behind', { mode: 0o644 });
     await replace(file, 'new', { mode: 0o600, draft });
     assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['new', 0o600]);
@@ -42,7 +43,8 @@ test('keeps the old file if the content stream fails partway', async () => {
 
 test('syncs the draft before the rename and the folder after it, unless sync is off', async (t) => {
   await using dir = await tempDir('replace');
-  const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
+  const file = path.join(dir.path, 'file');
+  const draft = path.join(dir.path, 'draft');
   await using handle = await open(dir.path);
   const namesAtSync: string[][] = [];
   t.mock.method(Object.getPrototypeOf(handle), 'sync', async () => namesAtSync.push(await readdir(dir.path)));

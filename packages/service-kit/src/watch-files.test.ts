@@ -13,7 +13,8 @@ test("an empty or truncated CA file is unusable, and so is a certificate with an
 }, async () => {
   await using dir = await tempDir('watch-files');
   const authority = await createTestAuthority(dir.path, 'ours');
-  const [first, second] = [await authority.issue('one'), await authority.issue('other')];
+  const first = await authority.issue('one');
+  const second = await authority.issue('other');
   checkCaFile(authority.certFile);
   checkKeyPair(first.certFile, first.keyFile);
   assert.throws(() => checkKeyPair(first.certFile, second.keyFile), { code: 'misconfigured' });

@@ -28,7 +28,8 @@ export function* findDifferences(
     yield { steps, before, after };
     return;
   }
-  const [left, right] = [new Map(orderedEntries(before)), new Map(orderedEntries(after))];
+  const left = new Map(orderedEntries(before));
+  const right = new Map(orderedEntries(after));
   for (const [key, value] of left) {
     const other = right.get(key);
     if (other === undefined) yield { steps: [...steps, key], before: value };
@@ -51,7 +52,8 @@ function* compareLists(
 ): Generator<ValueDifference> {
   const changes =
     diffArrays(before.map(stringifyOrdered), after.map(stringifyOrdered), { maxEditLength: MAX_EDITS }) ?? [];
-  let [i, j] = [0, 0];
+  let i = 0;
+  let j = 0;
   /**
    * Reports the items up to these indexes as different. Items that pair up count as changed, and the rest as added or
    * removed.
@@ -62,13 +64,17 @@ function* compareLists(
     for (; i < endBefore; i++) yield { steps: [...steps, i], before: before[i] as Value };
     for (; j < endAfter; j++) yield { steps: [...steps, j], after: after[j] as Value };
   }
-  let [seenBefore, seenAfter] = [0, 0];
+  let seenBefore = 0;
+  let seenAfter = 0;
   for (const { added, removed, count } of changes) {
     const isCommon = !added && !removed;
     if (isCommon) yield* differUpTo(seenBefore, seenAfter);
     if (!added) seenBefore += count;
     if (!removed) seenAfter += count;
-    if (isCommon) [i, j] = [seenBefore, seenAfter];
+    if (isCommon) {
+      i = seenBefore;
+      j = seenAfter;
+    }
   }
   yield* differUpTo(before.length, after.length);
 }

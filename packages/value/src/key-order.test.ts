@@ -50,7 +50,8 @@ test('a modified object keeps the order of its remaining keys and appends new on
 });
 
 test('values that differ only in key order are equal but not identical', () => {
-  const [a, b] = [parseValue('{"x":{"b":1,"2":1}}'), parseValue('{"x":{"2":1,"b":1}}')];
+  const a = parseValue('{"x":{"b":1,"2":1}}');
+  const b = parseValue('{"x":{"2":1,"b":1}}');
   assert.ok(
     valuesEqual(a, b) && !valuesIdentical(a, b) && valuesIdentical(a, parseValue(stringifyOrdered(a))),
   );

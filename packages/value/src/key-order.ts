@@ -112,7 +112,8 @@ export function valuesIdentical(a: Value, b: Value): boolean {
     return a.every((item, index) => valuesIdentical(item, b[index] as Value));
   }
   if (Array.isArray(b)) return false;
-  const [left, right] = [orderedKeys(a), orderedKeys(b)];
+  const left = orderedKeys(a);
+  const right = orderedKeys(b);
   if (left.length !== right.length) return false;
   return left.every((key, i) => key === right[i] && valuesIdentical(a[key] as Value, b[key] as Value));
 }

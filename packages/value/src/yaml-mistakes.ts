@@ -28,7 +28,8 @@ export function findYamlMistake(text: string, errorOffset = text.length): YamlMi
 const SIGNALS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 
 function findOpenQuote(text: string, errorOffset: number): YamlMistake | undefined {
-  let [offset, previous] = [0, ''];
+  let offset = 0;
+  let previous = '';
   for (const token of new Lexer().lex(text)) {
     if (offset > errorOffset) break;
     // A plain or block scalar may start with a quote too, but a signal precedes it.

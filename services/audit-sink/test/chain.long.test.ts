@@ -36,7 +36,8 @@ describe('the hash chain', () => {
     const dir = path.join(sink.dir, `tampered-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const log = path.join(dir, 'audit.log');
-    const [lines, records] = [await readFileLines(log), await readFileLines(`${log}.chain`)];
+    const lines = await readFileLines(log);
+    const records = await readFileLines(`${log}.chain`);
     change(lines, records);
     await writeFile(log, lines.map((line) => `${line}\n`).join(''));
     await writeFile(`${log}.chain`, records.map((line) => `${line}\n`).join(''));
@@ -110,7 +111,8 @@ describe('the hash chain', () => {
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const [log, journal] = ['audit.log', 'audit.log.chain'].map((name) => path.join(dir, name));
     assert.ok(log !== undefined && journal !== undefined);
-    const [lines, records] = [await readFileLines(log), await readFileLines(journal)];
+    const lines = await readFileLines(log);
+    const records = await readFileLines(journal);
     lines[41] = (lines[41] ?? '').replace('alice', 'a\uFFFDe');
     rebuildJournal(lines, records);
     await writeFile(journal, records.map((line) => `${line}\n`).join(''));

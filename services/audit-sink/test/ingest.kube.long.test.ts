@@ -209,7 +209,8 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       async () => /ResponseComplete/u.test(await find('--resource', 'tokenreviews')),
       WAIT_OPTIONS,
     );
-    const [kubeLog, sinkLines] = [await readFile(kube.auditLog, 'utf8'), await readLines(sink.logPath)];
+    const kubeLog = await readFile(kube.auditLog, 'utf8');
+    const sinkLines = await readLines(sink.logPath);
     for (const credential of [PASSWORD, ENCODED, token]) {
       assert.ok(kubeLog.includes(credential));
       assert.deepEqual(

@@ -193,7 +193,8 @@ test('while records flow, the log is rotated every few milliseconds', async () =
   const expectedIds: string[] = [];
   {
     await using _file = { [Symbol.asyncDispose]: file.shutdown };
-    const [backlog, alerts] = [{ async measure() {} }, { async publish() {} }];
+    const backlog = { async measure() {} };
+    const alerts = { async publish() {} };
     await using jobs = startJobs(
       auditSinkJobs({ bus, file, webhook: undefined, backlog, alerts, anchorMs: 200, telemetry }),
     );

@@ -42,11 +42,9 @@ export function sealBundle(
     );
   }
   const label = { ...scope, secrets: items.length, id: randomUUID() };
-  const [key, nonce, plaintext] = [
-    deriveBundleKey(keys, label),
-    randomBytes(NONCE_BYTES),
-    toCanonicalBytes(values),
-  ];
+  const key = deriveBundleKey(keys, label);
+  const nonce = randomBytes(NONCE_BYTES);
+  const plaintext = toCanonicalBytes(values);
   try {
     // Twelve bytes encode to base64 without padding, so the two strings can be concatenated.
     return { label, sealed_b64: nonce.toString('base64') + encrypt(key, nonce, '', plaintext) };

@@ -148,7 +148,8 @@ describe('refuses a forged or invalid token', () => {
     [
       'the claims of another',
       async () => {
-        const [a, b] = [(await sign()).split('.'), (await sign({ claims: { sub: 'master:m2' } })).split('.')];
+        const a = (await sign()).split('.');
+        const b = (await sign({ claims: { sub: 'master:m2' } })).split('.');
         return [a[0], b[1], a[2]].join('.');
       },
       /not a token/u,

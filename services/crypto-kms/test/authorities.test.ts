@@ -15,7 +15,8 @@ for (const KMS_STATE of ['folder', 'stream'])
   test(`a CA in a ${KMS_STATE} takes each rotation step once, and still signs after the root key changes`, async () => {
     await using kms = await prepareKms({ kmsState: KMS_STATE === 'stream' });
     const api = await kms.bus.connectAs('pillar-api');
-    const [oldRoot, newRoot] = [randomBytes(32), randomBytes(32)];
+    const oldRoot = randomBytes(32);
+    const newRoot = randomBytes(32);
     const start = (root: Buffer, overrides = {}) =>
       kms.start({ KMS_STATE, KMS_ROOT_KEY_B64: root.toString('base64'), ...overrides });
     if (KMS_STATE === 'stream') {

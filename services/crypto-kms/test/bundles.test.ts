@@ -20,7 +20,8 @@ import { call, prepareKms } from './support.ts';
 const kms = await prepareKms();
 after(() => kms[Symbol.asyncDispose]());
 await kms.start();
-const [api, merger] = [await kms.bus.connectAs('pillar-api'), await kms.bus.connectAs('pillar-merger')];
+const api = await kms.bus.connectAs('pillar-api');
+const merger = await kms.bus.connectAs('pillar-merger');
 
 async function issueMasterToken(master: string) {
   const { token } = await api.request(
@@ -40,7 +41,8 @@ async function seal({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string)
   return { context, enc: encodeTree(zEnc, item.result) };
 }
 
-const [m1, m2] = [await issueMasterToken('m1'), await issueMasterToken('m2')];
+const m1 = await issueMasterToken('m1');
+const m2 = await issueMasterToken('m2');
 const items = [await seal(minionTarget('db', 'm2'), 'a'), await seal(minionTarget('db', 'm2'), 'b')];
 const rootItem = await seal(rootTarget, 'a');
 const { label, sealed_b64 } = await merger.request(kmsBundle, { ...m2, minion_id: 'db', items }, call());

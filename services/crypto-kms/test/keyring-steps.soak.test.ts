@@ -26,7 +26,8 @@ import {
 } from './keyring-actions.ts';
 
 const program = await bundleFixture(path.join(import.meta.dirname, 'fixtures', 'keyring-act.ts'));
-const [ROOT, NEXT_ROOT] = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
+const ROOT = randomBytes(32).toString('hex');
+const NEXT_ROOT = randomBytes(32).toString('hex');
 const rootKey = (hex: string) => toRootKey(createSecretKey(Buffer.from(hex, 'hex')));
 const AAD = 'root:root:base:db';
 const START_MS = 1_700_000_000_000;

@@ -187,7 +187,8 @@ test('the identity key is listed, can be rotated manually, and is published befo
     (await listVersions('identity')).map(({ kid, state }) => `${kid} ${state}`),
     ['identity-v1 active'],
   );
-  const [count, first] = [await countPublished(), await getSignerKid('t1')];
+  const count = await countPublished();
+  const first = await getSignerKid('t1');
   assert.equal((await rotate('identity')).version.state, 'prepublished');
   assert.deepEqual([await countPublished(), await getSignerKid('t2')], [count + 2, first]);
   await assertRejectsWithCode(rotate('identity'), 'conflict');

@@ -155,10 +155,8 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
     await writeFile(path.join(kms.dir, 'token'), `${bao.token}\n`);
     const transit = (env: string, verb: string) =>
       `BAO_ADDR=${bao.url} ${env} '${process.execPath}' '${ROOT_KEY_RECIPES_DIR}'/transit.mjs ${verb} transit/pillars`;
-    const [asOperator, asPod] = [
-      'BAO_TOKEN_FILE=token',
-      'BAO_ROLE=colonnade BAO_AUTH_PATH=pods BAO_JWT_FILE=jwt',
-    ];
+    const asOperator = 'BAO_TOKEN_FILE=token';
+    const asPod = 'BAO_ROLE=colonnade BAO_AUTH_PATH=pods BAO_JWT_FILE=jwt';
 
     await sh(`printf %s ${KEY} | ${transit(asOperator, 'wrap')} >wrapped`);
     await start(`${transit(asPod, 'unwrap')} <wrapped`);

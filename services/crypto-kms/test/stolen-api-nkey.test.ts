@@ -148,7 +148,8 @@ describe('a stolen pillar-api nkey', () => {
   test("with an ended task's token, can decrypt only that task's secrets, by marking it as live", async () => {
     await putTaskState('ended', true);
     const token = await issueWith(kms.admin.token, BOOTSTRAP_SUB, 'ended');
-    const [ownSecret, otherSecret] = [await seal(taskTarget('ended')), await seal(taskTarget('t1'))];
+    const ownSecret = await seal(taskTarget('ended'));
+    const otherSecret = await seal(taskTarget('t1'));
     const tryOpen = (sealed: Sealed) => openWith(token, sealed).catch(({ code }: { code: string }) => code);
     await waitFor('it to open', async () => (await tryOpen(ownSecret)) === 'of s');
     await putTaskState('ended', false);

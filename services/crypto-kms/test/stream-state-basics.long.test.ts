@@ -88,7 +88,8 @@ async function assertOpensOnce(enc: Enc): Promise<void> {
 
 test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
   const first = await start('a', 'folder');
-  const [old, jwks] = [await seal(), await api.request(kmsJwks, {}, call())];
+  const old = await seal();
+  const jwks = await api.request(kmsJwks, {}, call());
   await first[Symbol.asyncDispose]();
   await assert.rejects(start('a', 'stream'), /is empty: fill it/u);
   await assert.rejects(
@@ -137,14 +138,13 @@ test('concurrent changes on two hosts create once, remove once and count every a
 test('a revocation and a one-time token take effect on the other host immediately', async () => {
   const [a, b] = await openTwoHosts();
   const id = 'a1'.repeat(16);
-  const [revocationsA, revocationsB] = [await openRevocations(a, () => 0), await openRevocations(b, () => 0)];
+  const revocationsA = await openRevocations(a, () => 0);
+  const revocationsB = await openRevocations(b, () => 0);
   assert.equal(await revocationsB.isRevoked(id), false);
   await revocationsA.revoke(id, 1);
   assert.equal(await revocationsB.isRevoked(id), true);
-  const [issuer, redeemer] = [
-    await openPendingEnrollments(a, Date.now),
-    await openPendingEnrollments(b, Date.now),
-  ];
+  const issuer = await openPendingEnrollments(a, Date.now);
+  const redeemer = await openPendingEnrollments(b, Date.now);
   const { token } = await issuer.create({ kind: 'master', master: 'm1' }, id, 60);
   assert.equal((await redeemer.use(token)).sid, id);
   await assertRejectsWithCode(issuer.use(token), 'unauthorized');

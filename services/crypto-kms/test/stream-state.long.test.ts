@@ -20,7 +20,8 @@ test('the state survives the loss of its leader, and is refused without a majori
     dir: dirs.use(await tempDir('kms')).path,
   });
   await moveToStream(await host(), { isNew: true });
-  const [a, b] = [await openStreamState(await host()), await openStreamState(await host())];
+  const a = await openStreamState(await host());
+  const b = await openStreamState(await host());
   const info = await (await nats.connectObserver()).request(`$JS.API.STREAM.INFO.${KMS_STATE_STREAM}`, '', {
     timeout: 10_000,
   });

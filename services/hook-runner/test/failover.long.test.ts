@@ -47,7 +47,8 @@ test('a standby takes over from a leader that is cut off, and from one that is f
       link.stall();
       const cutMs = performance.now();
       await writeFile(`${dir}/out`, '');
-      [salt.isDown, salt.refreshed] = [false, []];
+      salt.isDown = false;
+      salt.refreshed = [];
       pillars.set('live-1', 'second');
       await waitFor('the next hook', async () => (await readLinesStartingWith('next')).length > 0, LONG_WAIT);
       // In production, NATS would have dropped the silent client by now.

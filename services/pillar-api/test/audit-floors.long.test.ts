@@ -86,10 +86,8 @@ describe('with a policy that records nothing', () => {
     const { pid } = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars', secret));
     const viewer = await world.createClient(['viewer'], 'vera');
     const reveal = (id: unknown) => sendPlain(viewer, 'POST', `/pillars/${id}/reveal`);
-    const [existingResponse, missingResponse] = [
-      await reveal(pid),
-      await reveal('0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11'),
-    ];
+    const existingResponse = await reveal(pid);
+    const missingResponse = await reveal('0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11');
     assert.equal(existingResponse.status, 403);
     assert.deepEqual(
       { ...toPlainBody(existingResponse), instance: '' },

@@ -217,7 +217,8 @@ describe('bad input is rejected entirely, with a reason', () => {
   /** Starts a separate process with a low limit. Other tokens are not affected. */
   async function exceedRequestLimit(): Promise<ApiClientResponse> {
     const { url } = await world.startApi({ REQUESTS_PER_MINUTE: '1', REQUESTS_BURST: '2' });
-    const [busy, other] = [createApiClient(url, world.adminToken), createApiClient(url, spareToken)];
+    const busy = createApiClient(url, world.adminToken);
+    const other = createApiClient(url, spareToken);
     for (const remaining of ['1', '0']) {
       const response = await busy.send('GET', '/masters');
       assert.deepEqual([response.status, response.headers.get('ratelimit-remaining')], [200, remaining]);

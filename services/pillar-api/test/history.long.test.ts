@@ -207,7 +207,8 @@ describe('the history of a pillar', () => {
 
   test('renaming or moving a plain pillar keeps its pid and produces events', async () => {
     await putMinion('m1', 'mover');
-    const [name, otherName] = [nextName(), nextName()];
+    const name = nextName();
+    const otherName = nextName();
     const created = await create(name, { v: 1 });
     const pid = getPid(created);
     const editor = await world.createClient(['editor']);
@@ -526,11 +527,9 @@ describe('the history of a pillar', () => {
 
     test('is restored in parts if it exceeds one transaction, and resumes where it stopped', async () => {
       await putMinion('m1', 's4');
-      const [first, second, deletedPillar] = [
-        await create('first', 1, toTarget('s4')),
-        await create('second', 2, toTarget('s4')),
-        await create('gone', 3, toTarget('s4')),
-      ];
+      const first = await create('first', 1, toTarget('s4'));
+      const second = await create('second', 2, toTarget('s4'));
+      const deletedPillar = await create('gone', 3, toTarget('s4'));
       const restoreClock = getClock(deletedPillar);
       const before = await fetchValues('s4');
       const renamed = await postAction(getPid(second), 'rename', { name: 'third' }, requireEtag(second));

@@ -416,11 +416,9 @@ describe('workload identities', () => {
       sendPlain(clientWithToken(master.token), 'POST', '/identity/renew', { task });
 
     test('a master can fetch the token of a task with an identity block, if the task targets its minions', async () => {
-      const [m1, m2, revoked] = [
-        await issueMasterToken(),
-        await issueMasterToken('m2'),
-        await issueMasterToken(),
-      ];
+      const m1 = await issueMasterToken();
+      const m2 = await issueMasterToken('m2');
+      const revoked = await issueMasterToken();
       const { id } = await createTask(ann, { identity: { file: true } });
       assertProblem(await fetchToken(m1, (await createTask()).id), 404, 'not_found');
       assertProblem(await fetchToken(m2, id), 404, 'not_found');

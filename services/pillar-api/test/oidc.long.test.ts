@@ -220,10 +220,8 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
 
   test('a revoked user and a revoked token are refused at once, in every process, and others are not', async () => {
     const second = await world.startApi();
-    const [first, other] = [
-      await signToken(['staff'], { sub: 'rita', jti: 'rita-1' }),
-      await signToken(['staff'], { jti: 'olga-1' }),
-    ];
+    const first = await signToken(['staff'], { sub: 'rita', jti: 'rita-1' });
+    const other = await signToken(['staff'], { jti: 'olga-1' });
     const revoke = (body: object) => sendPlain(world.admin, 'POST', '/revocations', body);
     assert.equal((await client(first).send('GET', '/whoami')).status, 200);
     const created = await revoke({ sub: 'rita' });

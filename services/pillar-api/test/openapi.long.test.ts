@@ -50,7 +50,8 @@ const assertMatchesSchema = createSchemaChecker(buildOpenApi());
 
 /** Checks an example's response against the named schemas that clients get. */
 function assertDocumented({ operation }: ExampleStep, actualResponse: ApiClientResponse): void {
-  const [path, method] = [operation.path.replace(/:(\w+)/gu, '{$1}'), operation.method.toLowerCase()];
+  const path = operation.path.replace(/:(\w+)/gu, '{$1}');
+  const method = operation.method.toLowerCase();
   if (PATHS[path]?.[method]?.responses[actualResponse.status]?.content?.['application/json'] === undefined)
     return;
   const response = ['paths', path, method, 'responses', String(actualResponse.status)];

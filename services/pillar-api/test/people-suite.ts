@@ -121,7 +121,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
       );
       const first = await fetchLastEmergencyId();
       await writePillar(boss, 'bought', '?emergency=true');
-      const [second, id] = [await fetchLastEmergencyId(), await propose(editor, 'bought')];
+      const second = await fetchLastEmergencyId();
+      const id = await propose(editor, 'bought');
       assertRefused(await acknowledge(added, second), 403, /counts as boss too/u);
       assertRefused(await approve(added, id), 403, new RegExp(`emergency change ${first} edited`, 'u'));
       await acknowledge(lead, first);
@@ -173,12 +174,11 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
     });
 
     test('deleting a token closes its proposals and drops its approvals', async () => {
-      const [leaver, stolen] = [
-        await createToken(root, 'leaver', 'editor'),
-        await createToken(root, 'lead', 'viewer'),
-      ];
+      const leaver = await createToken(root, 'leaver', 'editor');
+      const stolen = await createToken(root, 'lead', 'viewer');
       await protect('left', { approvers: ['lead'] });
-      const [leaverProposal, editorProposal] = [await propose(leaver, 'free'), await propose(editor, 'left')];
+      const leaverProposal = await propose(leaver, 'free');
+      const editorProposal = await propose(editor, 'left');
       assert.equal((await approve(stolen, editorProposal)).status, 200);
       for (const { id } of [leaver, stolen]) await sendOk(root, `DELETE /tokens/${id}`);
 
@@ -246,7 +246,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
         IF_ABSENT,
       );
       await sendOk(boss, 'DELETE /protections/stranded?emergency=true', undefined, IF_MATCH_ANY);
-      const [emergency, id] = [await fetchLastEmergencyId(), await propose(editor, 'stranded')];
+      const emergency = await fetchLastEmergencyId();
+      const id = await propose(editor, 'stranded');
       assertRefused(await apply(editor, id), 409, /successor needs 1 approval/u);
       assert.equal((await approve(deputy, id)).status, 200);
       assert.equal((await apply(editor, id)).state, 'applied');
@@ -264,7 +265,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
       const { path: dir } = resources.use(await tempDir('people'));
       const roles = ['admin', 'editor', 'viewer'].map((role) => ({ group: role, role }));
       const people = { issuer: issuer.url, client_id: 'colonnade', name_claim: 'email', roles };
-      const [SIGN_IN_FILE, OIDC_ROLES_FILE] = [path.join(dir, 'sign-in.json'), path.join(dir, 'roles.json')];
+      const SIGN_IN_FILE = path.join(dir, 'sign-in.json');
+      const OIDC_ROLES_FILE = path.join(dir, 'roles.json');
       await writeFile(SIGN_IN_FILE, JSON.stringify({ url: PUBLIC_URL, people }));
       await writeFile(OIDC_ROLES_FILE, JSON.stringify(roles));
       const bearer = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
@@ -301,8 +303,10 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
     });
 
     test("a proposal outlives its author's sign-in, but not a newer one with fewer roles", async () => {
-      const [author, approver] = [await signIn('di', 'editor'), await signIn('bob', 'viewer')];
-      const [first, second] = [await propose(author, 'prod'), await propose(author, 'prod')];
+      const author = await signIn('di', 'editor');
+      const approver = await signIn('bob', 'viewer');
+      const first = await propose(author, 'prod');
+      const second = await propose(author, 'prod');
       for (const id of [first, second]) await approve(approver, id);
       await sendOk(author, 'DELETE /sign-in');
       assert.equal((await apply(approver, first)).state, 'applied');
@@ -311,7 +315,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
     });
 
     test('revoking a person ends their bearer tokens, proposals and approvals, and lists their API tokens', async () => {
-      const [cy, bearer] = [await signIn('cy', 'admin'), await createBearerUser('cy', 'editor')];
+      const cy = await signIn('cy', 'admin');
+      const bearer = await createBearerUser('cy', 'editor');
       const tool = await createToken(cy, 'token/tool', 'editor');
       const ownProposals = [
         await propose(cy, 'prod'),
@@ -349,7 +354,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
     });
 
     test('deleting a sign-in withdraws more proposals than fit in one transaction', async () => {
-      const [author, bob] = [await signIn('jo', 'editor'), await signIn('bob', 'editor')];
+      const author = await signIn('jo', 'editor');
+      const bob = await signIn('bob', 'editor');
       const approved = await propose(author, 'prod');
       assert.equal((await approve(bob, approved)).status, 200);
       for (let i = 0; i < LIMITS.proposalsPerAuthor; i += 1) await propose(bob, 'prod');
@@ -360,7 +366,8 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
     });
 
     test("an approval that was in flight during its sender's revocation does not count", async () => {
-      const [author, approver] = [await signIn('kim', 'editor'), await signIn('ann', 'viewer')];
+      const author = await signIn('kim', 'editor');
+      const approver = await signIn('ann', 'viewer');
       const id = await propose(author, 'prod');
       const headers = { authorization: `Bearer ${approver.token}`, 'content-type': 'application/json' };
       const slowRequest = request(new URL(`/proposals/${id}/approve`, admin.url), {

@@ -771,7 +771,8 @@ describe('under a protection', () => {
       expectOk(
         await send('POST', '/pillars?propose=true', { ...inCollection('jobs'), name, value: 1 }, client, {}),
       ).id;
-    const [first, second] = [await propose('first'), await propose('second')];
+    const first = await propose('first');
+    const second = await propose('second');
     await addMinion('jobs-1', ['jobs']);
     const rule = { collection: 'jobs', approvers: ['job-lead'] };
     const lead = await world.createClient(['viewer'], 'job-lead');

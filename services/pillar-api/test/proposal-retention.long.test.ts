@@ -36,7 +36,8 @@ test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () =>
     await store.write({ by: 'ann', mutations, events: [], atMs: Date.now() });
     return closed.id;
   }
-  const [recent, old] = [await addClosed(daysAgo(29)), await addClosed(daysAgo(31))];
+  const recent = await addClosed(daysAgo(29));
+  const old = await addClosed(daysAgo(31));
   const list = async () =>
     ((await sendOk('GET', '/proposals')).items as { id: string }[]).map(({ id }) => id);
   assert.deepEqual(await list(), [openProposal.id, recent, old]);

@@ -375,10 +375,8 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     const nginx = await addProtected('late', ['late-1'], () =>
       addPillar('late', 'nginx', { value: { workers: 1 } }),
     );
-    const [first, second] = [
-      await proposeEdit(nginx, { workers: 2 }),
-      await proposeEdit(nginx, { workers: 3 }),
-    ];
+    const first = await proposeEdit(nginx, { workers: 2 });
+    const second = await proposeEdit(nginx, { workers: 3 });
     const { clock } = await apply(await approve(first));
     const why = `editor changed nginx:workers in collection late at clock ${clock}`;
     const outdated = { why, record: 'nginx:workers in collection late', by: 'editor', clock };

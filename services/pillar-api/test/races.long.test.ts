@@ -39,7 +39,8 @@ async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> 
   expectOk(await sendPlain(world.admin, 'PUT', '/review', { enabled: true }));
   for (let round = 0; round < 6; round++) {
     const [firstClient, secondClient] = round % 2 === 0 ? clients : [clients[1], clients[0]];
-    const [db, port] = [`db${round}`, `port${round}`];
+    const db = `db${round}`;
+    const port = `port${round}`;
     const target = expectOk(await create(firstClient, { name: db, value: { host: 'db-1' } }));
     await assertOneWins(
       'breaks_references',
@@ -109,14 +110,10 @@ describe('concurrent requests', () => {
 
   test("when two admins delete each other's token, one remains and can still create another", async () => {
     for (let round = 0; round < 10; round += 1) {
-      const [firstToken, secondToken] = [
-        await world.createToken(['admin'], 'one'),
-        await world.createToken(['admin'], 'two'),
-      ];
-      const [first, second] = [
-        createApiClient(world.api.url, firstToken.token),
-        createApiClient(otherApiUrl, secondToken.token),
-      ];
+      const firstToken = await world.createToken(['admin'], 'one');
+      const secondToken = await world.createToken(['admin'], 'two');
+      const first = createApiClient(world.api.url, firstToken.token);
+      const second = createApiClient(otherApiUrl, secondToken.token);
       const responses = await Promise.all([
         first.send('DELETE', `/tokens/${secondToken.id}`),
         second.send('DELETE', `/tokens/${firstToken.id}`),

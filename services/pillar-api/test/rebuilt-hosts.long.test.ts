@@ -222,7 +222,8 @@ describe('a host that boots before its proposal is applied', () => {
   });
 
   test('outdates it if someone has given the host a pillar or a collection', async () => {
-    const [first, second] = [await approveAndBoot('shop-2'), await approveAndBoot('shop-3')];
+    const first = await approveAndBoot('shop-2');
+    const second = await approveAndBoot('shop-3');
     const target = { tgt_type: 'minion', master: 'edge', minion_id: 'shop-2' };
     await sendOk(admin, 'POST /pillars', { ...target, name: 'sudoers', value: 'ALL' });
     await sendOk(admin, 'POST /collections', { id: 'tools', name: 'tools' });

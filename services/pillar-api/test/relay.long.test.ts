@@ -282,7 +282,8 @@ describe('the relay', () => {
 
   test('a relay whose lease was taken drops nothing', async () => {
     const api = await bus.connectAs('pillar-api');
-    const [holder, usurper] = [randomUUID(), randomUUID()];
+    const holder = randomUUID();
+    const usurper = randomUUID();
     let usurped = false;
     const busOverrides: Partial<RelayBus> = {
       isConnected: () => true,

@@ -8,7 +8,8 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** A 1 MiB transaction holds 512 changes. */
-const [FILES, MINIONS_PER_FILE] = [3, 300];
+const FILES = 3;
+const MINIONS_PER_FILE = 300;
 
 test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {
   skip: await skipWithoutMongo(),

@@ -284,7 +284,8 @@ describe('outside services', () => {
 
   test('revoking an enrolment, removing a type or deleting a service takes effect on the next request', async () => {
     await register('kiosk', [{ type: 'sold' }]);
-    const [lostIdentity, keptIdentity] = [await createIdentity('kiosk'), await createIdentity('kiosk')];
+    const lostIdentity = await createIdentity('kiosk');
+    const keptIdentity = await createIdentity('kiosk');
     const pendingEnrollment = await createEnrollment('kiosk');
     const buildSoldEvent = (id: string) => ({ id, type: 'sold' });
     for (const { id } of [lostIdentity, pendingEnrollment])
@@ -372,11 +373,10 @@ describe('outside services', () => {
 
   test('a service over its rate limit is told to wait, leaves no dead letter or audit record, and does not affect others', async () => {
     const { url } = await world.startApi({ EVENTS_PER_MINUTE: '3' });
-    const [shop, mill] = [(await createIdentity()).token, (await createIdentity('mill')).token];
-    const [before, records] = [
-      (await readDeadLetters('shop')).length,
-      (await readAuditRecords(world.bus)).length,
-    ];
+    const shop = (await createIdentity()).token;
+    const mill = (await createIdentity('mill')).token;
+    const before = (await readDeadLetters('shop')).length;
+    const records = (await readAuditRecords(world.bus)).length;
     const statuses: number[] = [];
     for (let i = 0; i < 5; i += 1) {
       const response = await publish(shop, { id: `r${i}`, type: 'flour' }, url);
@@ -433,7 +433,8 @@ describe('outside services', () => {
 
   test("a service's events are listed newest first, past those of others and beyond the size of one read", async () => {
     await register('bursts', [{ type: 'tick' }]);
-    const [ownIdentity, otherIdentity] = [await createIdentity('bursts'), await createIdentity('mill')];
+    const ownIdentity = await createIdentity('bursts');
+    const otherIdentity = await createIdentity('mill');
     const ids = Array.from({ length: 45 }, (_, i) => `own-${i}`);
     for (const [i, id] of ids.entries()) {
       await publish(ownIdentity.token, { id, type: 'tick', data: 'x'.repeat(i < 20 ? 60_000 : 1) });
@@ -496,10 +497,8 @@ describe('outside services', () => {
   });
 
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
-    const [apiBus, unprivilegedBus] = [
-      await world.bus.connectAs('pillar-api'),
-      await world.bus.connectAs('operator'),
-    ];
+    const apiBus = await world.bus.connectAs('pillar-api');
+    const unprivilegedBus = await world.bus.connectAs('operator');
     const { token } = await createIdentity();
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;

@@ -100,7 +100,8 @@ const createSecret = async (name: string) =>
   toPlainBody(
     await post('/pillars', { tgt_type: 'root', name, value: 'hidden', is_secret: true }, world.adminToken),
   ).pid;
-const [APP_SECRET, DB_SECRET] = [await createSecret('app_key'), await createSecret('db_key')];
+const APP_SECRET = await createSecret('app_key');
+const DB_SECRET = await createSecret('db_key');
 const reveal = (token: string, pid = DB_SECRET) =>
   clientWithToken(token).send('POST', `/pillars/${pid}/reveal`);
 const newKey = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
@@ -268,11 +269,9 @@ describe('a person', () => {
   });
 
   test('loses all sign-ins when revoked, including in crypto-kms', async () => {
-    const [first, second, other] = [
-      await signInPerson('cy', 'admins'),
-      await signInPerson('cy', 'admins'),
-      await signInPerson('di', 'staff'),
-    ];
+    const first = await signInPerson('cy', 'admins');
+    const second = await signInPerson('cy', 'admins');
+    const other = await signInPerson('di', 'staff');
     expectCreated(await post('/revocations', { sub: 'cy' }, first.token));
     assert.deepEqual(
       await Promise.all([first, second, other].map(({ token }) => fetchStatus(token))),

@@ -45,7 +45,8 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
 
   test('the file disappears and comes back', async () => {
     assert.equal((await create('before', 'x')).status, 201);
-    const [originalPath, movedPath] = [path.join(folder, 'estate.sqlite'), path.join(folder, 'aside.sqlite')];
+    const originalPath = path.join(folder, 'estate.sqlite');
+    const movedPath = path.join(folder, 'aside.sqlite');
     for (const suffix of FILE_SUFFIXES) await rename(originalPath + suffix, movedPath + suffix);
     assertProblem(await create('meanwhile', 'x'), 503, 'unavailable');
     const readResponse = await world.admin.send('GET', '/masters');

@@ -152,7 +152,8 @@ describe('a doubtful rule', () => {
     listDetails((await sendOk(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
 
   test('compares text with a number, or tests a field that no inventory has', async () => {
-    const [cpus, rack] = ['properties.grains.cpus', 'properties.grains.rack'];
+    const cpus = 'properties.grains.cpus';
+    const rack = 'properties.grains.rack';
     assert.match(await preview({ field: 'os.version', op: 'ne', value: 12 }), /os.version, which is text/u);
     assert.match(
       await preview({ field: rack, op: 'in', values: [4, 5] }),

@@ -20,7 +20,8 @@ function createRecorder() {
       if (state.away) throw new Error('away');
       records.push({ ...request, ...outcome });
     };
-    const [completeBatched, completeUntilStored] = [complete, complete];
+    const completeBatched = complete;
+    const completeUntilStored = complete;
     return { auditID: 'x', received: async () => {}, complete, completeBatched, completeUntilStored };
   };
   return { records, state, auditor: { begin } };

@@ -149,7 +149,8 @@ export function withSaltBoxOutcomes<
 >(telemetry: E, outcomes: OutcomeReporter): E {
   const ended = (request: SaltBoxRequest, outcome: SaltBoxOutcome): void => {
     telemetry.ended(request, outcome);
-    const [{ master, asked, startedMs }, { code, error, answer }] = [request, outcome];
+    const { master, asked, startedMs } = request;
+    const { code, error, answer } = outcome;
     if (asked instanceof ColonnadeError || code === 'other_merger') return;
     outcomes.record({ ...asked, master, durationMs: performance.now() - startedMs, code, error, answer });
   };

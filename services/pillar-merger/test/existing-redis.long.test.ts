@@ -24,7 +24,9 @@ import {
 
 type Server = AsyncDisposable & { port: number; admin: Redis; env: Record<string, string> };
 
-const [host, username, password] = ['127.0.0.1', 'colonnade-admin', 'of-the-company'];
+const host = '127.0.0.1';
+const username = 'colonnade-admin';
+const password = 'of-the-company';
 
 let world: MergerTestWorld;
 let master: TestMaster;
@@ -177,15 +179,11 @@ test("the bridge and Salt.Box's channel follow a failover behind one address", a
 
 test('presents a client certificate, and picks up its replacement', async () => {
   await using dir = await tempDir('certificates');
-  const [ca, nextCa] = [
-    await createTestAuthority(dir.path, 'ca'),
-    await createTestAuthority(dir.path, 'next'),
-  ];
-  const [server, clientCert, port] = [
-    await ca.issue('redis'),
-    await ca.issue('merger'),
-    await findFreePort(),
-  ];
+  const ca = await createTestAuthority(dir.path, 'ca');
+  const nextCa = await createTestAuthority(dir.path, 'next');
+  const server = await ca.issue('redis');
+  const clientCert = await ca.issue('merger');
+  const port = await findFreePort();
   await using redis = await startServer(
     `tls-port ${port}`,
     `tls-cert-file ${server.certFile}`,

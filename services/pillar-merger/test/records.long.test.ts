@@ -68,7 +68,8 @@ test('concurrent merges each get an audit record, in fewer messages', async () =
 test('concurrent merges with secrets each get an audit record, in fewer messages', async () => {
   const countRecords = async () =>
     (await world.readRecords()).filter((record) => record.objectRef?.name === 'secret-1').length;
-  const [before, messagesBefore] = [await countRecords(), await countAuditMessages()];
+  const before = await countRecords();
+  const messagesBefore = await countAuditMessages();
   const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
   assert.ok(replies.every((reply) => reply.ok));
   assert.ok((await countAuditMessages()) - messagesBefore < 80);

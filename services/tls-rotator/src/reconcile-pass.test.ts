@@ -27,7 +27,8 @@ const buildRow = (startedAt?: string, finishedAt?: string): NodeStatus => ({
   ...(startedAt === undefined ? {} : { startedAt }),
   ...(finishedAt === undefined ? {} : { finishedAt }),
 });
-const [EARLIER, LATER] = ['2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z'];
+const EARLIER = '2026-01-01T00:00:00Z';
+const LATER = '2026-01-01T00:00:01Z';
 
 describe('work in progress', () => {
   test('is detected from its timestamps, regardless of the phase', () => {

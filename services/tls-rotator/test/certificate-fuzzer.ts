@@ -59,7 +59,8 @@ const PIECES = [
 
 /** Creates a certificate for each kind of key, with every extension that Go looks into. */
 export function createSampleCertificates(dir: string): Buffer[] {
-  const [config, key] = [path.join(dir, 'openssl.cnf'), path.join(dir, 'key.pem')];
+  const config = path.join(dir, 'openssl.cnf');
+  const key = path.join(dir, 'key.pem');
   writeFileSync(config, CONFIG);
   return KEYS.map((command, index) => {
     writeFileSync(key, runTool('openssl', ...command.split(' ')));

@@ -63,11 +63,9 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   await using image = await buildImage();
   await using kube = await startKube();
   const { dir } = kube;
-  const [shell, cluster, ca] = [
-    await createKubectlShell(kube),
-    createClusterAdmin(kube.call),
-    createTestCa(dir, 'ca'),
-  ];
+  const shell = await createKubectlShell(kube);
+  const cluster = createClusterAdmin(kube.call);
+  const ca = createTestCa(dir, 'ca');
   const leaf = ca.issue('server');
   await copyFile(leaf.certFile, `${dir}/tls.crt`);
   await copyFile(leaf.keyFile, `${dir}/tls.key`);

@@ -86,7 +86,8 @@ async function compareFiles(batchSeed: number, count: number): Promise<void> {
     const text = Array.from({ length: 1 + below(4) }, line).join('');
     writeFileSync(tempPath('known_hosts'), text);
     if (chance(0.2)) spawnSync(KEYGEN, ['-q', '-H', '-f', tempPath('known_hosts')]);
-    const [host, port] = [pick(HOSTS), pick([22, 2222])];
+    const host = pick(HOSTS);
+    const port = pick([22, 2222]);
     const expected = getOpenSshVerdict(dir.path, host, port);
     const knownHosts = parseKnownHosts(readFileSync(tempPath('known_hosts'), 'utf8'));
     const actual = checkHostKey(knownHosts, { host, port, key });

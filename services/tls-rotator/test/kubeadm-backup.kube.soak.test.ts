@@ -38,7 +38,8 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
   }
 
   test('is refused by the name of that file, until the file is gone', async (t) => {
-    const [otherCaPath, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.createMaterial('second')];
+    const otherCaPath = '/etc/kubernetes/pki/other-ca.crt';
+    const next = plane.createMaterial('second');
     await node.sh(
       `cp ${CA_PATH} ${otherCaPath}; sed s,${CA_PATH},${otherCaPath}, ${MANIFEST_PATH} >${BACKUP}`,
     );

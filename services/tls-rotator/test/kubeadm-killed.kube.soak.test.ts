@@ -38,7 +38,8 @@ describe('a single kubeadm node whose rotator dies', { skip, timeout: 1_800_000 
   }
 
   test('a leader that is killed while the manifest is away leaves a rotation that still finishes', async (t) => {
-    const [leader, next] = [await findLeader(), plane.createMaterial('second')];
+    const leader = await findLeader();
+    const next = plane.createMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
       await waitFor('the manifest to be moved', () => !existsSync(node.file(MANIFEST_PATH)), {

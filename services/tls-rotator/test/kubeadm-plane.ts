@@ -183,7 +183,8 @@ export async function reportDowntime<T>(
         ({ status }) => status === 200,
         () => false,
       );
-  let [downMs, lastProbeMs] = [0, performance.now()];
+  let downMs = 0;
+  let lastProbeMs = performance.now();
   try {
     return await probeDuring(scenario(), async () => {
       const isUp = (await Promise.all(kube.nodes.map(isReady))).includes(true);

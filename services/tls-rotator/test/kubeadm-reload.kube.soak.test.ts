@@ -23,10 +23,8 @@ describe('a kubeadm node that reloads its authentication configuration', { skip,
   after(() => plane?.[Symbol.asyncDispose]());
 
   test('a reload ends with working logins, and restarts nothing', async (t) => {
-    const [running, manifest] = [
-      await node.sh('pgrep -x kube-apiserver'),
-      await readNodeFile(node, MANIFEST_PATH),
-    ];
+    const running = await node.sh('pgrep -x kube-apiserver');
+    const manifest = await readNodeFile(node, MANIFEST_PATH);
     const next = plane.createMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);

@@ -91,7 +91,10 @@ export class ModelNode {
       this.ca = { hash: action.which === 'target' ? 'new' : 'old', atMs: this.nowMs };
     if (action.do === 'arm' || action.do === 'park') this.#armedUntilMs = this.nowMs + 200_000;
     if (action.do === 'park' || action.do === 'unpark') this.#setManifest({ isParked: action.do === 'park' });
-    if (action.do === 'finish') [this.lastJournal, this.journal] = [this.journal?.value, undefined];
+    if (action.do === 'finish') {
+      this.lastJournal = this.journal?.value;
+      this.journal = undefined;
+    }
     this.advance(action.do === 'wait' ? 2000 : 250);
   }
 

@@ -187,7 +187,8 @@ describe('failures on nodes', {
   test('shows a paused node as waiting, and refuses one where a backup defines the same pod', async () => {
     await plane.cluster.change('common', { paused: true });
     await waitForCondition('Ready', 'False Paused', /^/u);
-    const [ca, served] = [await plane.readNodeCa(node1), await plane.cluster.readSecretData('shop')];
+    const ca = await plane.readNodeCa(node1);
+    const served = await plane.cluster.readSecretData('shop');
     const next = plane.createMaterial('with a backup');
     await plane.cluster.setSecret('ingress', next);
     await waitForCondition('APIServersRotated', 'False RollingOut', /cannot start right now/u);
@@ -229,7 +230,8 @@ describe('failures on nodes', {
 
   test('rolls back a crash loop without waiting for the timeout or the back-off, and touches no other node', async () => {
     const next = plane.createMaterial('fourth');
-    const [before, manifest] = [await readPids(node2), await readFile(node1.file(MANIFEST), 'utf8')];
+    const before = await readPids(node2);
+    const manifest = await readFile(node1.file(MANIFEST), 'utf8');
     const countStarts = async () =>
       (await readFile(node1.file('kubelet.log'), 'utf8')).split('started as').length;
     const earlier = await countStarts();
@@ -267,7 +269,8 @@ describe('failures on nodes', {
   });
 
   soakTest('resumes after the kubelet was down', async () => {
-    const [before, ca] = [await readPids(node1), await plane.readNodeCa(node1)];
+    const before = await readPids(node1);
+    const ca = await plane.readNodeCa(node1);
     const kubelet = (await node1.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
     await setRestart({ stopTimeoutSeconds: 1 });
     await waitUntilReady();
@@ -303,7 +306,8 @@ describe('failures on nodes', {
       pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
       const ca = await plane.readNodeCa(node1);
       await replaceManifest(node1, JSON.stringify(pod));
-      const [otherPids, otherCa] = [await readPids(node2), await plane.readNodeCa(node2)];
+      const otherPids = await readPids(node2);
+      const otherCa = await plane.readNodeCa(node2);
       await writeFile(node1.file('/etc/kubernetes/broken'), '');
       await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
       await plane.cluster.setSecret('ingress', plane.createMaterial('fifth'));

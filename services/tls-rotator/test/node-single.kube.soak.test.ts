@@ -106,7 +106,8 @@ describe("a control plane whose only API server is the rotator's own", {
     await rotator[Symbol.asyncDispose]();
     rotator = await startRotator(plane.kubeconfig, plane.env);
     const before = await pid();
-    const [next, logOffset] = [plane.createMaterial('third'), rotator.log().length];
+    const next = plane.createMaterial('third');
+    const logOffset = rotator.log().length;
     await plane.cluster.setSecret('ingress', next);
     await plane.cluster.change('common', { apiServerOIDC: { restart: { allowDowntime: true } } });
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);

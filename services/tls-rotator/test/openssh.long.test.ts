@@ -185,10 +185,8 @@ describe('a node trusted through its host certificate authority', { skip }, () =
 
   test('distinguishes a bad key from an unreachable node', async () => {
     await startCertifiedSshd();
-    const [wrongKey, invalidKey] = [
-      await buildTarget(undefined, await text('other')),
-      await buildTarget(undefined, 'not a key'),
-    ];
+    const wrongKey = await buildTarget(undefined, await text('other'));
+    const invalidKey = await buildTarget(undefined, 'not a key');
     await assert.rejects(connectSsh(wrongKey), {
       code: 'unauthorized',
       message: /does not accept the key for root/u,

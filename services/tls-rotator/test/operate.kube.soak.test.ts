@@ -280,7 +280,8 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       spec: { policyName: 'owner', validationActions: ['Deny'] },
     });
     for (const name of ['team-a', 'team-b']) await cluster.createNamespace(name);
-    const [quotas, hard] = ['/api/v1/namespaces/team-a/resourcequotas', { 'count/secrets': '0' }];
+    const quotas = '/api/v1/namespaces/team-a/resourcequotas';
+    const hard = { 'count/secrets': '0' };
     await callOrThrow(kube.call, 'POST', quotas, { metadata, spec: { hard } });
     await cluster.merge(`${quotas}/owner/status`, { status: { hard, used: hard } });
     for (const name of ['team-a', 'team-b']) {

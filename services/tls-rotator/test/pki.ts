@@ -65,7 +65,8 @@ export function loadTestCa(dir: string, files: { certFile: string; keyFile: stri
     const leafFiles = allocatePaths(dir, name);
     if (key === undefined) generateKey(leafFiles.keyFile);
     else writeFileSync(leafFiles.keyFile, key);
-    const [request, config] = [`${leafFiles.certFile}.csr`, `${leafFiles.certFile}.ext`];
+    const request = `${leafFiles.certFile}.csr`;
+    const config = `${leafFiles.certFile}.ext`;
     writeFileSync(config, extensions);
     openssl('req', '-new', '-key', leafFiles.keyFile, '-subj', `/CN=${name}`, '-out', request);
     const times =

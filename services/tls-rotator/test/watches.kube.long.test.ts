@@ -122,7 +122,8 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
    */
   const makeUnreadyCrd = async (): Promise<string> => {
     const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-    const [group, name] = ['colonnade.test', 'late.colonnade.test'];
+    const group = 'colonnade.test';
+    const name = 'late.colonnade.test';
     const schema = { openAPIV3Schema: { type: 'object' } };
     const version = (name: string, storage: boolean) => ({ name, served: true, storage, schema });
     await callOrThrow(kube.call, 'POST', crds, {

@@ -11,7 +11,8 @@ export function parseKek(base64: string): KeyObject {
 
 export function encryptEnvelope(kek: KeyObject, aad: string, plaintext: string): Envelope {
   const dek = randomBytes(32);
-  const [nonce, wrapNonce] = [randomBytes(12), randomBytes(12)];
+  const nonce = randomBytes(12);
+  const wrapNonce = randomBytes(12);
   return {
     aad,
     nonce: nonce.toString('base64'),

@@ -16,7 +16,9 @@ export type RebootScenario = {
 export function simulateReboot({ minions, workers, saltMs, stages, machine }: RebootScenario) {
   const nextRequestAt = new Float64Array(workers);
   const queues = stages.map(({ ms, processes }) => ({ ms, freeAt: new Float64Array(processes) }));
-  let [coresFreeAt, now, longestWaitMs] = [0, 0, 0];
+  let coresFreeAt = 0;
+  let now = 0;
+  let longestWaitMs = 0;
   // All merges cost the same, so they finish in order, and workers and processes can be assigned round-robin.
   for (let minion = 0; minion < minions; minion++) {
     const requestedAt = nextRequestAt[minion % workers] ?? 0;

@@ -50,7 +50,8 @@ export function renderCapacity({ machine, figures }: BenchResults): string {
 }
 
 function planCapacity(minions: number, find: FindRow): Record<string, string> {
-  const [costs, memory] = [find(/^cold storm: processor/u), find(/^warm storm: memory/u)];
+  const costs = find(/^cold storm: processor/u);
+  const memory = find(/^warm storm: memory/u);
   const workers = minions / MINIONS_PER_WORKER;
   const countNeeded = (ms: number) => Math.ceil((workers * ms) / MAX_WAIT_MS);
   const counts = Object.fromEntries(

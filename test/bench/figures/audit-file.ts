@@ -32,7 +32,8 @@ export const auditFileFigure: BenchFigure = {
       const before = await readFileSize(sink.logPath);
       await using _running = await sink.start();
       // Exclude the time that audit-sink takes to start.
-      const [startSize, startedMs] = [await waitUntilLarger(sink.logPath, before), performance.now()];
+      const startSize = await waitUntilLarger(sink.logPath, before);
+      const startedMs = performance.now();
       await waitFor('the file', () => isDrained(connection), { limitMs: 120_000, everyMs: 10 });
       const seconds = (performance.now() - startedMs) / 1000;
       const endSize = await readFileSize(sink.logPath);

@@ -107,7 +107,9 @@ async function measureMinionChange(
     await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
     merges.push(performance.now() - startMs);
   }
-  const [row, merge, hook] = [computeSpread(ours), computeSpread(merges), computeSpread(hooks)];
+  const row = computeSpread(ours);
+  const merge = computeSpread(merges);
+  const hook = computeSpread(hooks);
   return [
     {
       what: "generation, one minion's change among 10,000",

@@ -49,7 +49,8 @@ async function compareSizes(store: BenchStore, options: BenchOptions): Promise<B
         ours,
         floor: (small[i] as (typeof small)[number]).trial,
       });
-      const [largeMs, smallMs] = [results.ours.ms, results.floor.ms];
+      const largeMs = results.ours.ms;
+      const smallMs = results.floor.ms;
       // A run takes minutes, so report each figure as soon as it is ready.
       report(`${what}: ${smallMs.median.toFixed(1)} ms, then ${largeMs.median.toFixed(1)} ms`);
       const title = `${STORE_NAMES[store]}, ${minions.toLocaleString('en')} minions: ${what}`;
@@ -85,7 +86,8 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
   const readCpuMs = () => pids.reduce((sum, pid) => sum + readProcessCpuUs(pid), readChildrenCpuUs()) / 1000;
   // A trial is limited by CPU time, so that a busy machine gives it as many samples as an idle one.
   const repeat = async ({ prepare, run }: GrowthOperation) => {
-    let [ms, runs] = [0, 0];
+    let ms = 0;
+    let runs = 0;
     for (; ms < trialMs / 10; runs++) {
       await prepare?.();
       const beforeMs = readCpuMs();

@@ -48,7 +48,8 @@ async function measureStore(store: BenchStore, { large, report }: BenchOptions):
   return services.map(({ name }, index) => {
     const serviceSizes = sizes.map((sample) => Number(sample[index]));
     const what = `${name} on ${store}, heap after ${(10 * step).toLocaleString('en')} merges`;
-    const [ours, floor] = [computeSpread(serviceSizes.slice(-1)), computeSpread(serviceSizes.slice(0, 1))];
+    const ours = computeSpread(serviceSizes.slice(-1));
+    const floor = computeSpread(serviceSizes.slice(0, 1));
     const floorIs = 'after a tenth of them';
     return withRatioGoal({ what, unit: 'MiB', better: 'lower', ours, floor, floorIs }, { atMost: 1.1 });
   });

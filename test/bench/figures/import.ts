@@ -26,7 +26,8 @@ export const importFigure: BenchFigure = {
     await using client = new MongoClient(bench.storeLocation, {
       writeConcern: { w: 'majority', journal: true },
     });
-    const [estate, bare] = [client.db(), client.db(generateDatabaseName())];
+    const estate = client.db();
+    const bare = client.db(generateDatabaseName());
     await copyIndexes(estate, bare);
     let round = 0;
     const measureRate = async (label: string, work: () => Promise<void>) => {

@@ -201,7 +201,8 @@ function listProcessIds({ bench: { stack, storePids } }: Estate): number[] {
 async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown>): Promise<BenchRow> {
   const readCpuSeconds = () =>
     listProcessIds(estate).reduce((sum, pid) => sum + readProcessCpuUs(pid), 0) / 1e6;
-  const [startedMs, beforeS] = [performance.now(), readCpuSeconds()];
+  const startedMs = performance.now();
+  const beforeS = readCpuSeconds();
   await run();
   const row = buildSingleValueRow(what, 's', (performance.now() - startedMs) / 1000);
   return { ...row, note: `processor time ${(readCpuSeconds() - beforeS).toFixed(1)} s` };

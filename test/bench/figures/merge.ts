@@ -51,10 +51,8 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<B
     mongoUrl,
   });
   const pids = getProcessIds(bench.stack);
-  const [serialLoad, concurrentLoad] = [
-    { concurrency: 1, ms: trialMs },
-    { concurrency: CONCURRENCY, ms: trialMs },
-  ];
+  const serialLoad = { concurrency: 1, ms: trialMs };
+  const concurrentLoad = { concurrency: CONCURRENCY, ms: trialMs };
   await warmUp(() => requestPillar(bridge));
   await warmUp(() => requestPillar(sealed));
   await warmUp(baseline.request);

@@ -14,7 +14,8 @@ import { type BenchStack, requestPillar, startBenchStack } from '../support/benc
 import { readProcessCpuUs } from '../support/cpu-time.ts';
 import { getFillerMinionId, openBenchStore } from '../support/fill-store.ts';
 
-const [SMALL, LARGE] = [10_000, 100_000];
+const SMALL = 10_000;
+const LARGE = 100_000;
 const DEEP_MERGE_PILLARS = { [MERGE_OPTIONS_PILLAR]: { ntp: 'deep' } };
 const GOAL_MS = 2000;
 const GOAL_GROWTH = 12;
@@ -30,10 +31,8 @@ export const planFigure: BenchFigure = {
   async measure({ repeats }) {
     await using smallBench = await startBenchStack('sqlite');
     await using largeBench = await startBenchStack('sqlite');
-    const [smallTrials, largeTrials] = [
-      await prepareTrials(smallBench, SMALL),
-      await prepareTrials(largeBench, LARGE),
-    ];
+    const smallTrials = await prepareTrials(smallBench, SMALL);
+    const largeTrials = await prepareTrials(largeBench, LARGE);
     const { small, large } = await interleaveTrials(repeats, {
       small: smallTrials.plan,
       large: largeTrials.plan,
@@ -100,7 +99,8 @@ async function prepareTrials(bench: BenchStack, minions: number) {
     merge: (index: number) => requestPillar(bridge, getFillerMinionId(index % minions)),
     async plan() {
       const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
-      const [startMs, startUs] = [performance.now(), readProcessCpuUs(pid)];
+      const startMs = performance.now();
+      const startUs = readProcessCpuUs(pid);
       const response = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
       const { effects } = (await response.json()) as Plan;
       if (effects?.affected !== minions) throw new Error(`the plan affects ${effects?.affected} minions`);

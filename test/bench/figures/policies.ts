@@ -20,7 +20,8 @@ export const policiesFigure: BenchFigure = {
         trial: () => runLoad({ concurrency: 1, ms: trialMs }, () => requestPillar(bridge)),
       };
     };
-    const [withRules, withoutRules] = [await start(), await start()];
+    const withRules = await start();
+    const withoutRules = await start();
     const put = createEstateWriter(withRules.api).pillar.bind(null, { tgt_type: 'root' });
     const ids = Array.from({ length: DIRECTIVES }, (_, index) => `d${index}`);
     await put('technique/t/1', {

@@ -7,9 +7,11 @@ import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 
-const [FEW_MINIONS, MANY_MINIONS] = [1000, 10_000];
+const FEW_MINIONS = 1000;
+const MANY_MINIONS = 10_000;
 /** The number of entries, of about 100 bytes each, in the pillar that all minions share. */
-const [LIGHT, HEAVY] = [20, 500];
+const LIGHT = 20;
+const HEAVY = 500;
 const ROLES = 20;
 /** Makes the CLI report its own peak memory. */
 const REPORT_PEAK_MEMORY =

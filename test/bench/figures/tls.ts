@@ -147,7 +147,8 @@ async function timeBarePatches(
 
 async function measureIdlePasses(trial: ReturnType<typeof createTrial>, data: TargetData) {
   await trial.sync(data);
-  const [before, writes] = [measureHeapMb(), trial.writes()];
+  const before = measureHeapMb();
+  const writes = trial.writes();
   const ms: number[] = [];
   for (let i = 0; i < IDLE_PASSES; i += 1) ms.push((await trial.sync(data)).ms);
   if (trial.writes() !== writes) throw new Error('a pass wrote a Secret although nothing had changed');

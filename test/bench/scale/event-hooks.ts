@@ -31,10 +31,8 @@ export async function measureBusyHooks(options: BenchOptions): Promise<BenchRow[
 /** Measures a hook that waits, as one that calls another system does. It needs no quota. */
 export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
-  const [threeRunners, singleRunner] = [
-    await startRunners(resources, 3, 'sleep 0.2'),
-    await startRunners(resources, 1, 'sleep 0.2'),
-  ];
+  const threeRunners = await startRunners(resources, 3, 'sleep 0.2');
+  const singleRunner = await startRunners(resources, 1, 'sleep 0.2');
   const load = { concurrency: SUBJECTS, ms: trialMs };
   const { ours, floor } = await interleaveTrials(repeats, {
     ours: () => runLoad(load, threeRunners.request),

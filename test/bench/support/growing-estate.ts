@@ -33,11 +33,9 @@ export function computeEstateShape(minions: number) {
   const sites = minions / MINIONS_PER_SITE - 1;
   /** The members of every tenth role are in production, and so in the collection `prod`. */
   const minion = (index: number) => {
-    const [role, site, isProd] = [
-      `role-${index % roles}`,
-      `site-${index % sites}`,
-      (index % roles) % 10 === 0,
-    ];
+    const role = `role-${index % roles}`;
+    const site = `site-${index % sites}`;
+    const isProd = (index % roles) % 10 === 0;
     const id = `${isProd ? 'prod' : 'host'}-${String(index).padStart(7, '0')}.example`;
     const facts = {
       hostname: id,

@@ -148,7 +148,8 @@ const setUpVault: Setup = async (resources, dir, _, pillars) => {
   // The module signs its requests with the master's key, and verifies the signature itself.
   await mkdir(path.join(dir, 'pki'), { recursive: true });
   await mkdir(path.join(dir, 'cache', 'proc'), { recursive: true });
-  const [pem, pub] = [path.join(dir, 'pki', 'master.pem'), path.join(dir, 'pki', 'master.pub')];
+  const pem = path.join(dir, 'pki', 'master.pem');
+  const pub = path.join(dir, 'pki', 'master.pub');
   await run('openssl', ['genrsa', '-out', pem, '2048']);
   await run('openssl', ['rsa', '-in', pem, '-pubout', '-out', pub]);
   const bao = resources.use(await startOpenBao());

@@ -82,7 +82,8 @@ firewall:
 export function buildTreeMinions(count: number): Record<string, object> {
   const minions = Array.from({ length: count }, (_, i) => {
     const cycle = Math.floor(i / ROLES.length);
-    const [role, site] = [ROLES[i % ROLES.length], SITES[cycle % SITES.length]];
+    const role = ROLES[i % ROLES.length];
+    const site = SITES[cycle % SITES.length];
     const id = `${role}-${i}.${site}.example.org`;
     const family = FAMILIES[(i + cycle) % FAMILIES.length];
     return [id, { id, fqdn: id, roles: [role], site, os_family: family, saltversion: '3008' }];

@@ -6,7 +6,8 @@ import type { Cluster } from './cluster.ts';
 import { NODE_ADDRESS } from './network.ts';
 import { KUBECONFIG, KUBECTL } from './node.ts';
 
-const [NAME, PORT] = ['metrics-server', 4443];
+const NAME = 'metrics-server';
+const PORT = 4443;
 
 const OBJECTS = `apiVersion: v1
 kind: Service

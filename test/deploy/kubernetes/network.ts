@@ -62,8 +62,11 @@ export async function startOutsideMachine(dir: string, node: string): Promise<Ou
   let number = 1;
   // A recursive mkdir returns nothing if the folder exists, so no two processes get the same number.
   while (!(await mkdir(path.join(dir, `outside-${number}`), { recursive: true }))) number += 1;
-  const [etc, namespace] = [path.join(dir, `outside-${number}`), `${node}-${number}`];
-  const [link, subnet, address] = [`out${number}`, `10.200.${number}`, `198.51.100.${number}`];
+  const etc = path.join(dir, `outside-${number}`);
+  const namespace = `${node}-${number}`;
+  const link = `out${number}`;
+  const subnet = `10.200.${number}`;
+  const address = `198.51.100.${number}`;
   setup.use(await addNamespace(namespace));
   await configure(
     node,

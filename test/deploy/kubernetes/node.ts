@@ -81,7 +81,8 @@ async function startControllers(
   namespace: string,
   resources: AsyncDisposableStack,
 ): Promise<void> {
-  const [socket, rules] = [node.file('/api.sock'), node.file('/policies.nft')];
+  const socket = node.file('/api.sock');
+  const rules = node.file('/policies.nft');
   await node.sh(`systemd-run ${KUBECTL} proxy --unix-socket /api.sock`);
   await waitFor('kubectl proxy', () => existsSync(socket));
   const api = resources.use(connectToKubeApi(socket));

@@ -118,6 +118,7 @@ function checkMergeRecords(history: RunHistory, lines: readonly AuditLine[]): vo
  * holds, and AUDIT drops messages once they are in the file.
  */
 function isNearNatsRestart({ natsEndedAtMs }: RunHistory, timestamps: readonly number[]): boolean {
-  const [from, to] = [Math.min(...timestamps) - RESEND_WINDOW_MS, Math.max(...timestamps) + RESEND_WINDOW_MS];
+  const from = Math.min(...timestamps) - RESEND_WINDOW_MS;
+  const to = Math.max(...timestamps) + RESEND_WINDOW_MS;
   return natsEndedAtMs.some((ms) => ms >= from && ms <= to);
 }

@@ -34,7 +34,8 @@ function checkFreshness(history: RunHistory): void {
   const writes = history.operations
     .filter(({ kind, outcome, tick }) => kind !== 'read' && outcome === 'ok' && tick !== undefined)
     .sort((a, b) => a.return - b.return);
-  let [index, newestTick] = [0, 0];
+  let index = 0;
+  let newestTick = 0;
   for (const merge of [...history.merges].sort((a, b) => a.call - b.call)) {
     for (; index < writes.length && (writes[index]?.return ?? 0) < merge.call; index++) {
       newestTick = Math.max(newestTick, writes[index]?.tick ?? 0);

@@ -47,7 +47,8 @@ export function checkEvents(
 ): number {
   const ids = new Set<string>();
   const actualEvents = new Set<string>();
-  let [lastTick, lastIndex] = [-1, -1];
+  let lastTick = -1;
+  let lastIndex = -1;
   for (const { id, type, tick, data } of events) {
     if (ids.has(id)) recordViolation(history, 'event twice', `${type} ${id}`);
     ids.add(id);
@@ -55,7 +56,8 @@ export function checkEvents(
     if (tick < lastTick || (tick === lastTick && index <= lastIndex)) {
       recordViolation(history, 'events out of order', `${type} ${id} after tick ${lastTick}`);
     }
-    [lastTick, lastIndex] = [tick, index];
+    lastTick = tick;
+    lastIndex = index;
     if (type.startsWith('pillar.')) actualEvents.add(`${type} ${data.pid} ${tick}`);
   }
   for (const [key, versions] of truth) {

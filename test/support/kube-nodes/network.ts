@@ -53,7 +53,8 @@ export function skipWithoutSystemd(): false | string {
 /** Creates a bridge with a network namespace for each node. They are removed even if this process is killed. */
 export async function startNetwork(nodes: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
-  const [bridge, base] = [`cb${tag}`, `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`];
+  const bridge = `cb${tag}`;
+  const base = `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`;
   const namespace = (number: number) => `cn${tag}-${number}`;
   const getLinkName = (number: number) => `cv${tag}${number}`;
   const address = (number: number) => `${base}.${10 + number}`;
@@ -66,7 +67,8 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
     await ip('link', 'set', bridge, 'up');
     for (let number = 1; number <= nodes; number += 1) {
-      const [name, link] = [namespace(number), getLinkName(number)];
+      const name = namespace(number);
+      const link = getLinkName(number);
       await ip('netns', 'add', name);
       janitor.defer('sh', '-c', REMOVE_NAMESPACE, name);
       await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);

@@ -66,7 +66,8 @@ export async function startKubeadm(
   const services = endpoint.replace(/\d+$/u, '0/28');
   for (const node of nodes)
     await runKubeadm(node, { ...setup, first, endpoint: `${endpoint}:443`, services });
-  const [url, caFile] = [`https://${endpoint}`, first.file('/etc/kubernetes/pki/ca.crt')];
+  const url = `https://${endpoint}`;
+  const caFile = first.file('/etc/kubernetes/pki/ca.crt');
   const createCaller =
     (server: string): Kube['call'] =>
     (method, route, options = {}) =>
@@ -75,10 +76,8 @@ export async function startKubeadm(
   for (const node of nodes) await waitUntilRegistered(node, callOn(node));
   const shell = await createKubectlShell({ url, ca: await readFile(caFile, 'utf8'), dir });
   await shell('kubectl label nodes --all node-role.kubernetes.io/control-plane=');
-  const [sshKey, knownHosts] = [
-    await readFile(assets.key, 'utf8'),
-    await readFile(assets.knownHostsFile, 'utf8'),
-  ];
+  const sshKey = await readFile(assets.key, 'utf8');
+  const knownHosts = await readFile(assets.knownHostsFile, 'utf8');
   const resources = startup.move();
   return {
     nodes,

@@ -46,7 +46,8 @@ export async function prepareKubeadmAssets(
   programs: NodePrograms,
   images: string,
 ): Promise<KubeadmAssets> {
-  const [key, knownHostsFile] = [`${dir}/key`, `${dir}/known_hosts`];
+  const key = `${dir}/key`;
+  const knownHostsFile = `${dir}/known_hosts`;
   await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(knownHostsFile, `* ${await readFile(`${key}.pub`, 'utf8')}`);
   return { dir, programs, images, key, knownHostsFile };
@@ -99,7 +100,8 @@ export async function bootNode(assets: KubeadmAssets, spec: NodeSpec): Promise<K
 
 /** Lets pods join the nodes' own network, so that they need no routes, forwarding or firewall rules. */
 export async function addPodBridge(network: Network, number: number): Promise<NodeSpec> {
-  const [address, namespace] = [network.address(number), network.namespace(number)];
+  const address = network.address(number);
+  const namespace = network.namespace(number);
   const steps = [
     // Without a fixed address, a bridge's MAC address changes as pods come and go.
     `link add cni0 address 02:00:00:00:00:0${number} up type bridge`,

@@ -4,7 +4,8 @@ import type { TourInstallation } from '../installation.ts';
 import type { TourStep } from '../run-steps.ts';
 import { extractMatch } from '../shell.ts';
 
-const [LOG, WEBHOOK] = ['data/audit/audit.log', 'webhook.log'];
+const LOG = 'data/audit/audit.log';
+const WEBHOOK = 'webhook.log';
 /** This annotation is on the last record of a reveal, which comes after those of crypto-kms. */
 const LAST_RECORD = 'colonnade/revealed-clock';
 

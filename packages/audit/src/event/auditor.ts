@@ -155,7 +155,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     });
   // Batch requests and responses separately. A failed batch of responses is resent, and that must not store a
   // RequestReceived record for a request that was refused.
-  const [requestBatcher, responseBatcher] = [createStageBatcher(), createStageBatcher()];
+  const requestBatcher = createStageBatcher();
+  const responseBatcher = createStageBatcher();
   const deps = { requestBatcher, responseBatcher, batchByRecord, batcher, retryingBatcher, telemetry };
   return {
     begin: (request) => createSpan(withTraceId(request), evaluateWithFloor(policy, request), deps),

@@ -239,7 +239,9 @@ test('a secret in the estate is replaced only by a newer secret', () => {
 });
 
 test('a secret that decrypts to a non-JSON value is a misfit, not a key error', () => {
-  const [aad, dek, nonce] = ['root:f00:base:nan', Buffer.alloc(32, 2), Buffer.alloc(12)];
+  const aad = 'root:f00:base:nan';
+  const dek = Buffer.alloc(32, 2);
+  const nonce = Buffer.alloc(12);
   const $enc = {
     v: 1n,
     alg: 'A256GCM',

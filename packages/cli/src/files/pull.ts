@@ -222,7 +222,8 @@ async function printPullSummary(
 ) {
   const listFiles = (isRemoved: boolean) =>
     [...texts].flatMap(([file, text]) => ((text === undefined) === isRemoved ? file : [])).sort();
-  const [written, removed] = [listFiles(false), listFiles(true)];
+  const written = listFiles(false);
+  const removed = listFiles(true);
   if (json) return await out.json(fromPlain({ clock: BigInt(clock), written, removed }));
   if (texts.size === 0) return await out.line('The files match the estate.');
   const rows = [...removed.map((file) => ['removed', file]), ...written.map((file) => ['wrote', file])];

@@ -205,7 +205,8 @@ async function* readMissingBatches({ files, missing, signal }: ImportJob): Async
     bytes += entry.bytes.length;
     if (batch.length < BATCH_LIMITS.events && bytes < BATCH_LIMITS.bytes) continue;
     yield batch;
-    [batch, bytes] = [[], 0];
+    batch = [];
+    bytes = 0;
   }
   if (batch.length > 0) yield batch;
 }

@@ -133,10 +133,8 @@ type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 /** @throws ColonnadeError `misconfigured` for an invalid time */
 export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQuery {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
-  const [since, until] = [
-    parseTimeOption('since', options.since, nowMs),
-    parseTimeOption('until', options.until, nowMs),
-  ];
+  const since = parseTimeOption('since', options.since, nowMs);
+  const until = parseTimeOption('until', options.until, nowMs);
   if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
     throw usageError('--since must not be later than --until');
   const query = { user, verb, resource, namespace, name, cluster: options.cluster, auditID, since, until };

@@ -122,7 +122,8 @@ export const AUDIT_POLICY_COMMANDS = [checkCommand, explainCommand];
 function createDecider(
   policy: AuditPolicy,
 ): (request: AuditAttributes) => { ruleIndex: number; stages: string[] } {
-  const [findRule, { evaluate }] = [compileRuleFinder(policy.rules), compilePolicy(policy)];
+  const findRule = compileRuleFinder(policy.rules);
+  const { evaluate } = compilePolicy(policy);
   return (request) => {
     const { level, omitStages } = evaluate(request);
     return {

@@ -188,7 +188,8 @@ async function* readBatches(
       (size + bytes.length > limits.maxBatchBytes && batch.length > 0)
     ) {
       yield batch;
-      [batch, size] = [[], 0];
+      batch = [];
+      size = 0;
     }
     batch.push({ bytes, auditID: event.auditID, time: String(event.stageTimestamp) });
     size += bytes.length;

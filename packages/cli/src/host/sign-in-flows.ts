@@ -23,7 +23,8 @@ const computeCodeChallenge = (verifier: string) => hash('sha256', verifier, 'bas
 
 /** Opens the issuer's page in the user's browser, and waits for the redirect on a local port. */
 export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignInResult> {
-  const [state, verifier] = [createRandomString(), createRandomString()];
+  const state = createRandomString();
+  const verifier = createRandomString();
   const redirect_uri = `http://127.0.0.1:${port}/callback`;
   const query = { redirect_uri, state, code_challenge: computeCodeChallenge(verifier) };
   const address = String((await api.call('GET /sign-in', { query })).authorization_url);

@@ -123,10 +123,8 @@ export async function findHealthProblems(
   // The probe waits longer than the survey, so a slow service is not taken for a missing one.
   const { services } = await probe;
   const missing: EvidenceSource[] = storageFault === undefined ? [] : ['streams'];
-  const [pinged, silent] = [
-    services.map(({ name }) => name),
-    findUnresponsiveServices({ services, vitals }, requiredServices),
-  ];
+  const pinged = services.map(({ name }) => name);
+  const silent = findUnresponsiveServices({ services, vitals }, requiredServices);
   const evidence = {
     ...survey,
     services,

@@ -47,7 +47,8 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
     async run(session, { args, options }) {
       if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
         throw usageError(`"${args.technique}" must be CATEGORY/ID/VERSION, such as system/motd/1.0`);
-      const [repository, source] = [path.resolve(options.repository ?? '.'), path.resolve(args.folder)];
+      const repository = path.resolve(options.repository ?? '.');
+      const source = path.resolve(args.folder);
       const folder = `techniques/${args.technique}`;
       const files = readValidatedFiles(repository, folder, source);
       const target = path.join(repository, folder);

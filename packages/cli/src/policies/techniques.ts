@@ -103,7 +103,8 @@ export async function fetchLoadedTechniques(api: Api): Promise<LibraryEntry[]> {
     });
     cursor = page.next_cursor ?? undefined;
     for (const pillar of page.items) {
-      const [name, value] = [pillar.name, asMapping(pillar.value)];
+      const name = pillar.name;
+      const value = asMapping(pillar.value);
       const definition = parsePolicyDefinition(name, value);
       const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
       entries.push({ id: name.slice(PREFIX.length), path: formatValue(value.path), value, faults });

@@ -27,7 +27,8 @@ export function formatKeyLines(keys: readonly Key[], { showsLayers, omitsValues 
       (max, { [cell]: { length } }) => (length > MAX_COLUMN_WIDTH ? max : Math.max(max, length)),
       0,
     );
-  const [pathWidth, valueWidth] = [getColumnWidth('path'), getColumnWidth('value')];
+  const pathWidth = getColumnWidth('path');
+  const valueWidth = getColumnWidth('value');
   return groups.flatMap(({ key, rows }) => [
     ...rows.map(
       ({ path, value, source }) => `${path.padEnd(pathWidth)}  ${value.padEnd(valueWidth)}  ${source}`,

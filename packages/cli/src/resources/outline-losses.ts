@@ -29,7 +29,8 @@ export function describeLosses(before: Value, after: Value): string[] {
   const fields = findMarkersByTag(before, '!sealed').filter(
     ({ path, marker }) => !ids.has(getMarkerContent(marker)) && !rewritten.has(formatFieldPath(path)),
   );
-  const [droppedRecipes, addedRecipes] = [findRecipesOnlyIn(before, after), findRecipesOnlyIn(after, before)];
+  const droppedRecipes = findRecipesOnlyIn(before, after);
+  const addedRecipes = findRecipesOnlyIn(after, before);
   const replacementText =
     addedRecipes.length === 0 ? '' : `, and generate a new one at ${formatMarkerPaths(addedRecipes)}`;
   return [

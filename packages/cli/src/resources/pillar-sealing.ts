@@ -154,7 +154,8 @@ async function decryptFields(
     const steps = requireField(outline, rootKeys).path;
     return (path: readonly PathStep[]) => steps.every((step, i) => path[i] === step);
   };
-  const [isSelected, exceptions] = [createSubtreeMatcher(keys), except.map(createSubtreeMatcher)];
+  const isSelected = createSubtreeMatcher(keys);
+  const exceptions = except.map(createSubtreeMatcher);
   const fields = listMarkers(outline).filter(
     ({ tag, path }) => tag === '!sealed' && isSelected(path) && !exceptions.some((matches) => matches(path)),
   );

@@ -144,7 +144,8 @@ async function formatRevealedSecret(
 }
 
 async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOptions): Promise<void> {
-  const [api, request] = [session.api(), buildConditionalRequest(pillar)];
+  const api = session.api();
+  const request = buildConditionalRequest(pillar);
   // Prompt only now that we know there is a secret to replace.
   const content = await readValue(session.out, options, { isSecret: true });
   const plainValue = outlineToValue(content);

@@ -165,7 +165,9 @@ type UndoPlan = { question: string; post?: RevertRequest };
  * @throws ColonnadeError `conflict` if no single request can
  */
 function planUndo({ from, to }: PillarDiff): UndoPlan {
-  const [name, oldName, target] = [to.name, from.name, getPillarTarget(from)];
+  const name = to.name;
+  const oldName = from.name;
+  const target = getPillarTarget(from);
   const restore = ({ clock }: PillarDiff['to']): RevertRequest => ({
     name: 'POST /pillars/:pid/restore',
     body: { tick: clock },

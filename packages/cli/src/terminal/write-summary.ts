@@ -52,7 +52,8 @@ function describeOutcome(outcome: WriteOutcome): string {
 
 function describeAction(outcome: WriteOutcome): string {
   const { verb, pillar, former: previous = pillar, changes } = outcome;
-  const [name, location] = [escapeName(pillar.name), formatLocation(pillar)];
+  const name = escapeName(pillar.name);
+  const location = formatLocation(pillar);
   if (verb === 'deleted') return `Deleted ${name} from ${location}`;
   if (verb === 'moved') return `Moved ${name} from ${formatLocation(previous)} to ${location}`;
   if (verb === 'renamed') return `Renamed ${escapeName(previous.name)} to ${name} in ${location}`;

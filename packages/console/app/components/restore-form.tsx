@@ -40,7 +40,8 @@ export function RestoreForm({
   onClose: (isSaved?: boolean) => void;
 }) {
   const [{ pid, current, desired, inherited }] = useState(request);
-  const [from, to] = [toPillarState(current), toPillarState(desired)];
+  const from = toPillarState(current);
+  const to = toPillarState(desired);
   const name = formatName(current.name);
   const scope = describeScope(current.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);

@@ -181,7 +181,8 @@ function Form({
 }
 
 function describeConflict(pillar: PillarView, move: string, hasTheirValue: boolean): string {
-  const [author, timeAgo] = [pillar.updated_by, formatAgo(pillar.updated_at)];
+  const author = pillar.updated_by;
+  const timeAgo = formatAgo(pillar.updated_at);
   if (move === '')
     return hasTheirValue
       ? `${author} saved a different value ${timeAgo}.`

@@ -128,7 +128,8 @@ function preserveLineEndings(
   inserted?: string | null,
 ): boolean {
   const { from, to } = state.selection.main;
-  const [before, after] = [state.sliceDoc(0, from), state.sliceDoc(to)];
+  const before = state.sliceDoc(0, from);
+  const after = state.sliceDoc(to);
   if (entry.syntax !== 'text' || !inserted || (before + after).includes('\n')) return false;
   if (!inserted.includes('\r') && !(entry.isCrlf && /.\n|\n./su.test(inserted))) return false;
   onChange(toEntry(before + inserted + after));
@@ -140,7 +141,8 @@ function syncSelection(view: EditorView): void {
   // Only Chromium supports `getSelection` on a shadow root.
   const { anchorNode, anchorOffset, focusNode, focusOffset } = (view.root as Document).getSelection?.() ?? {};
   if (!anchorNode || !focusNode || !view.state.selection.main.empty) return;
-  const [anchor, head] = [view.posAtDOM(anchorNode, anchorOffset), view.posAtDOM(focusNode, focusOffset)];
+  const anchor = view.posAtDOM(anchorNode, anchorOffset);
+  const head = view.posAtDOM(focusNode, focusOffset);
   if (anchor !== head) view.dispatch({ selection: { anchor, head } });
 }
 

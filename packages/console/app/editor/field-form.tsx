@@ -57,7 +57,8 @@ function Form({ task, ...initialLocation }: PillarLocation & { task: FieldTask }
   const typeWarning = useSecretType({ pid, clock: 0, is_secret: true }, value, field || undefined);
   const save = async (reason: string) => {
     const pillar = await callApi('GET /pillars/:pid', { params: { pid } });
-    const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
+    const outline = pillar.outline ?? null;
+    const keys = parsePath(field);
     if (!isSameValue(findField(outline, keys)?.value, marker))
       throw new ApiError(412, `${pillar.updated_by} changed this field in the meantime`);
     // If the pillar has moved, the user must see its new location before the secret is saved there.

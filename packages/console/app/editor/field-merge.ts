@@ -89,7 +89,8 @@ function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] 
 }
 
 function isInSameOrder(left: string[], right: string[]): boolean {
-  const [inLeft, inRight] = [new Set(left), new Set(right)];
+  const inLeft = new Set(left);
+  const inRight = new Set(right);
   return valuesIdentical(
     left.filter((key) => inRight.has(key)),
     right.filter((key) => inLeft.has(key)),

@@ -44,7 +44,8 @@ export function ResultPreview({ minion, creation: { pillarenv, name, body }, opt
   );
   const error = current.error ?? preview.error;
   if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
-  const [before, after] = [current.data && findKey(current.data), preview.data && findKey(preview.data)];
+  const before = current.data && findKey(current.data);
+  const after = preview.data && findKey(preview.data);
   return (
     <div class="result" aria-busy={preview.isStale}>
       <h4>{getShortHostname(minion.minion_id)} would get</h4>

@@ -24,7 +24,8 @@ export function findNestedChanges(
   after: ValueHolder,
   limit: number,
 ): ValueDifference[] | undefined {
-  const [oldOutline, newOutline] = [toComparableOutline(before), toComparableOutline(after)];
+  const oldOutline = toComparableOutline(before);
+  const newOutline = toComparableOutline(after);
   if (oldOutline === undefined || newOutline === undefined) return undefined;
   const changes: ValueDifference[] = [];
   for (const change of findDifferences(oldOutline, newOutline, isMarker))

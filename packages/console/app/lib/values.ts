@@ -121,7 +121,8 @@ function formatTree(value: Value, lineStart: string, isOutline: boolean): string
 
 /** The content of a new secret is always masked. */
 function formatMarker(marker: ValueObject): string {
-  const [tag, content] = [getMarkerTag(marker), getMarkerContent(marker)];
+  const tag = getMarkerTag(marker);
+  const content = getMarkerContent(marker);
   if (tag === '!secret') return content === null ? tag : `${tag} ${MASK}`;
   if (tag === '!remove') return tag;
   if (tag === '!int') return String(content);

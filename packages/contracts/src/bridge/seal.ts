@@ -172,7 +172,10 @@ let usedBytes = 0;
  * encryption.
  */
 function nextNonce(): Buffer {
-  if (usedBytes === nonces.length) [nonces, usedBytes] = [randomBytes(NONCE_POOL_SIZE * NONCE_BYTES), 0];
+  if (usedBytes === nonces.length) {
+    nonces = randomBytes(NONCE_POOL_SIZE * NONCE_BYTES);
+    usedBytes = 0;
+  }
   usedBytes += NONCE_BYTES;
   return nonces.subarray(usedBytes - NONCE_BYTES, usedBytes);
 }

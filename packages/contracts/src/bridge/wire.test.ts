@@ -91,7 +91,8 @@ describe('the handwritten codec for bridge messages', () => {
   ];
   for (const reply of replies) {
     test(`reads ${reply} as the schema does`, () => {
-      const [actual, expected] = [readBridgeReply(reply), decode(zBridgeReply, reply)];
+      const actual = readBridgeReply(reply);
+      const expected = decode(zBridgeReply, reply);
       assert.equal(actual.ok, expected.ok);
       if (actual.ok && expected.ok) {
         assert.deepEqual(

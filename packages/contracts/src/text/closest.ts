@@ -12,7 +12,10 @@ export function findClosestName(word: string, names: readonly string[]): string 
       computeEditDistance(word, name),
       sortLetters(word) === sortLetters(name) ? 1 : minDistance,
     );
-    if (distance < minDistance) [bestMatch, minDistance] = [name, distance];
+    if (distance < minDistance) {
+      bestMatch = name;
+      minDistance = distance;
+    }
   }
   return bestMatch;
 }

@@ -3,8 +3,10 @@
  * only to the last `*`, so the time is at most the product of the two lengths for any pattern.
  */
 export function matchesGlob(glob: string, text: string): boolean {
-  const [tokens, characters] = [parseGlobCached(glob), [...text]];
-  let [tokenIndex, textIndex] = [0, 0];
+  const tokens = parseGlobCached(glob);
+  const characters = [...text];
+  let tokenIndex = 0;
+  let textIndex = 0;
   let star = -1;
   let resume = 0;
   while (textIndex < characters.length) {

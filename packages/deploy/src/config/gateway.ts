@@ -29,7 +29,8 @@ export type GatewayEndpoint = NonNullable<NonNullable<DeployConfig['outside']>['
 
 export function listGatewayEndpoints({ config, ports }: Installation): GatewayEndpoint[] {
   return (['bridge', 'exchange'] as const).flatMap((name) => {
-    const [endpointConfig, part] = [config.outside?.[name], SERVER_BY_ENDPOINT[name]];
+    const endpointConfig = config.outside?.[name];
+    const part = SERVER_BY_ENDPOINT[name];
     return endpointConfig
       ? [{ ...endpointConfig, name, part, port: endpointConfig.port ?? ports[part] }]
       : [];

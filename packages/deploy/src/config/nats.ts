@@ -133,7 +133,8 @@ function listKubernetesNames({ config, secrets }: Installation, part: NatsPart):
 }
 
 function renderClusterConfig(site: Installation, part: NatsPart, host: string): string {
-  const [dir, port] = [getConfigDir(part), site.ports[`${part}Routes`]];
+  const dir = getConfigDir(part);
+  const port = site.ports[`${part}Routes`];
   const password = site.secrets.get(`${part}-routes`);
   const peers = listHosts(site, part).filter((other) => other !== host);
   // Otherwise servers advertise each other's IP addresses, which are not in the certificates.

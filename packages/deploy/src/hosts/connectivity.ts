@@ -34,7 +34,8 @@ export function evaluateConnectivity(peersByHost: ReadonlyMap<string, readonly s
     !uncheckedHosts.includes(to) && !peersByHost.get(from)?.includes(to);
   const broken = hosts.flatMap((host, index) =>
     hosts.slice(index + 1).flatMap((other) => {
-      const [isOutboundBroken, isInboundBroken] = [isBroken(host, other), isBroken(other, host)];
+      const isOutboundBroken = isBroken(host, other);
+      const isInboundBroken = isBroken(other, host);
       if (isOutboundBroken && isInboundBroken) return `${host} and ${other} cannot reach each other`;
       if (isOutboundBroken) return `${host} cannot reach ${other}`;
       return isInboundBroken ? `${other} cannot reach ${host}` : [];

@@ -86,7 +86,8 @@ export function buildInstallCommands(
 ): { commands: string[]; unknown: string[] } {
   const distribution = DISTRIBUTIONS.find((candidate) => candidate.matches(system));
   const installable = programs.flatMap((program) => {
-    const [name, steps] = [distribution?.packages[program], distribution?.prepare(program, system)];
+    const name = distribution?.packages[program];
+    const steps = distribution?.prepare(program, system);
     return name === undefined || steps === undefined ? [] : { program, name, steps };
   });
   const unknown = programs.filter((program) => !installable.some((entry) => entry.program === program));

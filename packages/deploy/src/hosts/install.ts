@@ -45,7 +45,8 @@ export function computeDesiredState(
 ) {
   const { part, host } = instance;
   const runtime = getRuntime(site, host);
-  const [files, units] = [buildInstanceFiles(site, instance), runtime.files(instance, release.folder)];
+  const files = buildInstanceFiles(site, instance);
+  const units = runtime.files(instance, release.folder);
   // Redis users are updated without a restart.
   const ignored = part === 'redis' && { 'users.acl': '' };
   const digestWith = (overrides: FileMap) =>

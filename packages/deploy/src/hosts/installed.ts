@@ -50,10 +50,8 @@ for file in */*; do [ ! -f "$file" ] || { printf '%s/' "$file"; base64 -w 0 "$fi
   }
   return PARTS.flatMap((part) =>
     Object.entries(folders.get('started') ?? {}).flatMap(([name, started]) => {
-      const [files, match] = [
-        folders.get(part),
-        new RegExp(`^(?:${part}|${getExtraInstancePrefix(part)}-(\\d+))$`, 'u').exec(name),
-      ];
+      const files = folders.get(part);
+      const match = new RegExp(`^(?:${part}|${getExtraInstancePrefix(part)}-(\\d+))$`, 'u').exec(name);
       if (files === undefined || match === null) return [];
       return { part, host, ...(match[1] && { copy: Number(match[1]) }), files, started: started.trim() };
     }),

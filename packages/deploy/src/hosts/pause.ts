@@ -30,7 +30,8 @@ export async function pauseParts(site: Installation, parts: readonly Part[]): Pr
 }
 
 async function pauseInstance(site: Installation, instance: Instance): Promise<AsyncDisposable> {
-  const [name, host] = [getInstanceName(instance), instance.host];
+  const name = getInstanceName(instance);
+  const host = instance.host;
   const runtime = getRuntime(site, host);
   const lock = `${CONFIG_ROOT}/${name}.paused`;
   const script = `exec 9>${lock}

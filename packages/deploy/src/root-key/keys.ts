@@ -91,7 +91,8 @@ export const loadRootKeys = (site: Installation) => ({
 
 function decryptRootKey(site: Installation, name: RootKeyName): string {
   const { secrets, recoveryKey, config } = site;
-  const [age, wrapped] = [`${name}.age`, `${name}.wrapped`];
+  const age = `${name}.age`;
+  const wrapped = `${name}.wrapped`;
   if (recoveryKey !== undefined && secrets.has(age))
     return decryptWithRecovery(recoveryKey, secrets.get(age), `cannot decrypt ${secrets.path(age)}`);
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);

@@ -60,7 +60,8 @@ function buildSetupCommands(
     `db.getSiblingDB(${JSON.stringify(database)}).runCommand(${JSON.stringify(command)})`;
   if (account !== 'admin' && inspection?.roles.includes(`${db}.${role}`))
     return [formatCommand(db, { updateRole: role, ...permissions })];
-  const [user, roles] = [getExternalUsername(account), [{ role, db }]];
+  const user = getExternalUsername(account);
+  const roles = [{ role, db }];
   const source = findUrlOption(site, 'authsource') ?? 'admin';
   return [
     ...(account === 'admin' ? [] : [formatCommand(db, { createRole: role, ...permissions })]),
@@ -112,7 +113,8 @@ async function findProblems(
   account: MongodbAccount,
   onWarning?: Warn,
 ): Promise<AccountProblem[]> {
-  const [user, file] = [getExternalUsername(account), `mongodb-${account}`];
+  const user = getExternalUsername(account);
+  const file = `mongodb-${account}`;
   const toProblems = (text: string, inspection?: MongoInspection) => [
     { text, commands: buildSetupCommands(site, account, inspection) },
   ];

@@ -6,6 +6,7 @@ import { ignoreRefusal } from './errors.ts';
  */
 export async function readDiskSpace({ db, limit }: Connection) {
   const stats = await db.command({ dbStats: 1, ...limit }).catch(ignoreRefusal);
-  const [usedBytes, totalBytes] = [Number(stats?.fsUsedSize), Number(stats?.fsTotalSize)];
+  const usedBytes = Number(stats?.fsUsedSize);
+  const totalBytes = Number(stats?.fsTotalSize);
   return usedBytes >= 0 && totalBytes > 0 ? { freeBytes: totalBytes - usedBytes, totalBytes } : undefined;
 }

@@ -277,7 +277,8 @@ function hasSameOptions(existing: ExistingIndex, options: CreateIndexesOptions):
   const isPlain = [existing.partialFilterExpression, existing.collation].every(
     (option) => option === undefined,
   );
-  const [unique, sparse] = [existing.unique === true, existing.sparse === true];
+  const unique = existing.unique === true;
+  const sparse = existing.sparse === true;
   return (
     isPlain &&
     existing.hidden !== true &&

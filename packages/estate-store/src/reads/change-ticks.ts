@@ -17,7 +17,8 @@ const ALL_MINIONS = '*';
  */
 export async function readChangeTicks(rows: RowStore, clocks: readonly number[]): Promise<FindChangeTick> {
   if (clocks.length === 0) return (_, clock) => clock;
-  const [first, last] = [Math.min(...clocks), Math.max(...clocks)];
+  const first = Math.min(...clocks);
+  const last = Math.max(...clocks);
   const smallWindow = await readWindow(rows, last, SMALL_WINDOW);
   const isEnough = smallWindow.byReach.get(ALL_MINIONS)?.some(({ tick }) => tick <= first);
   const { byReach, floor } = isEnough ? smallWindow : await readWindow(rows, last, LARGE_WINDOW);

@@ -24,7 +24,8 @@ export function createCollectionCache() {
     lookUp,
     /** @param rows a snapshot at `clock` */
     async read(rows: RowStore, clock: ClockState): Promise<Entry> {
-      const [previous, current] = [cached, lookUp(clock)];
+      const previous = cached;
+      const current = lookUp(clock);
       if (current !== undefined) return current;
       const changed = await readChangedKeys(rows, clock, previous?.clock);
       if (previous !== undefined && changed !== 'all' && !changed.includes('collections'))

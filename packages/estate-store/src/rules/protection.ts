@@ -151,7 +151,8 @@ async function isProtectionReached(
     if (reach.hasMinion || reach.collections.size > 0) return true;
     return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
   }
-  const [covered, reached] = [expandSubtrees([rootId]), expandSubtrees(reach.collections)];
+  const covered = expandSubtrees([rootId]);
+  const reached = expandSubtrees(reach.collections);
   if (!covered.isDisjointFrom(reach.memberships) || !covered.isDisjointFrom(reached)) return true;
   if (reached.size > 0 && (await fleet.hasMinion({ inEach: [[...covered], [...reached]] }))) return true;
   return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [[...covered]] }));
@@ -162,7 +163,9 @@ async function findReaches(
   fleet: FleetLookup,
 ): Promise<Record<'reviewed' | RoutineWriteKind, Reach>> {
   const reviewed = createReach(footprint.masters);
-  const [tasks, inventories, deletions] = [createReach(), createReach(), createReach()];
+  const tasks = createReach();
+  const inventories = createReach();
+  const deletions = createReach();
   if (footprint.collections !== undefined) addCollections(reviewed, footprint.collections);
   for (const [before, after] of footprint.minions.values()) {
     if (before !== undefined && before.collections.join() === after?.collections.join()) continue;
@@ -201,7 +204,8 @@ function addCollections(reach: Reach, snapshots: BeforeAndAfter<readonly Collect
     (snapshot) => new Map(snapshot.map((collection) => [collection.id, collection])),
   );
   for (const { id } of snapshots.flat()) {
-    const [previous, current] = [before?.get(id), after?.get(id)];
+    const previous = before?.get(id);
+    const current = after?.get(id);
     reach.isEverybody ||= previous?.rule !== current?.rule;
     if (previous === undefined || current === undefined || previous.parentId !== current.parentId)
       reach.collections.add(id);

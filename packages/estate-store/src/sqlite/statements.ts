@@ -31,7 +31,8 @@ export const toColumnName = (name: string) => (name === 'index' ? 'idx' : snakeC
 export const listColumnNames = ({ name, kind }: StoredField) =>
   kind === 'value' ? [name, 'key_order'] : [toColumnName(name)];
 function buildSelectExpression(table: Table, { name, kind }: StoredField): string {
-  const [tableName, column] = [toTableName(table), toColumnName(name)];
+  const tableName = toTableName(table);
+  const column = toColumnName(name);
   if (kind === 'value') return selectValue(tableName);
   // The fallback needs the table itself. `emulateAddedColumns` covers the tables that were added too.
   if (tableName in SCHEMA_ADDITIONS || !(`${tableName}.${column}` in SCHEMA_ADDITIONS)) return column;

@@ -14,7 +14,8 @@ export const stepEnv = (lane: number) => `steps${lane}`;
 /** Creates the pillars that the writer uses as counters. Call it before the writer starts. */
 export async function prepareLanes(store: EstateStore): Promise<void> {
   const mutations = LANES.flatMap((lane) => {
-    const [left, right] = [getLeftCounter(lane), getRightCounter(lane)];
+    const left = getLeftCounter(lane);
+    const right = getRightCounter(lane);
     return [
       h.createPillar(left.pid, { ...left, value: 0n }),
       h.createPillar(right.pid, { ...right, value: 0n }),

@@ -134,12 +134,11 @@ async function assertFreshAndAtomic(
   step: number,
   tick: number,
 ): Promise<void> {
-  const [left, right] = [getLeftCounter(lane), getRightCounter(lane)];
+  const left = getLeftCounter(lane);
+  const right = getRightCounter(lane);
   const snapshot = await h.takeSnapshot(reader, { scopes: [left.pillarenv, right.pillarenv, stepEnv(lane)] });
-  const [leftPillar, rightPillar] = [
-    snapshot.scopes.get(left.pillarenv)?.[0],
-    snapshot.scopes.get(right.pillarenv)?.[0],
-  ];
+  const leftPillar = snapshot.scopes.get(left.pillarenv)?.[0];
+  const rightPillar = snapshot.scopes.get(right.pillarenv)?.[0];
   assert.ok(
     snapshot.clock.tick >= tick && Number(leftPillar?.value) >= step,
     'as new as its acknowledgement',

@@ -104,7 +104,8 @@ export function testHistory(create: h.CreateHarness): void {
   test('a minion moves to another master with its pillars in one write, and cannot leave any behind', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
-      const [from, to] = [minionTarget('a', 'm1'), minionTarget('a', 'm2')];
+      const from = minionTarget('a', 'm1');
+      const to = minionTarget('a', 'm2');
       await h.writeTick(store, h.createPillar('p1', from), h.createPillar('p2', from));
       const deletion = { kind: 'minion.delete', master: 'm1', id: 'a', expect: 1 } as const;
       const partialMove = [h.putMinion('m2', 'a'), move('p1', 2, 'p1', 1n, to), deletion];

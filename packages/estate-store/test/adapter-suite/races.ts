@@ -65,7 +65,8 @@ export function testRaces(create: h.CreateHarness): void {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       for (let round = 0; round < 20; round++) {
-        const [a, b] = [`a${round}`, `b${round}`];
+        const a = `a${round}`;
+        const b = `b${round}`;
         await h.writeTick(store, h.putCollection(a), h.putCollection(b));
         const moveUnder = (id: string, parentId: string) => ({
           ...h.putCollection(id, { parentId }),

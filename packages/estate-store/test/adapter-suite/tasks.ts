@@ -231,6 +231,7 @@ export function testTasks(create: h.CreateHarness): void {
 }
 
 async function dumpTasks(store: EstateStore): Promise<unknown> {
-  const [templates, tasks] = [await store.listTemplates(FULL_PAGE), await store.listTasks({}, FULL_PAGE)];
+  const templates = await store.listTemplates(FULL_PAGE);
+  const tasks = await store.listTasks({}, FULL_PAGE);
   return { templates, tasks, rest: await h.dump(store) };
 }

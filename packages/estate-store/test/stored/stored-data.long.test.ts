@@ -22,7 +22,8 @@ const expected = String(await fixture('estate.txt'));
 
 test('a file from the first release reads the same as it did then, and a new file holds the same rows', async () => {
   await using dir = await tempDir('stored');
-  const [fixturePath, freshPath] = [path.join(dir.path, 'kept.db'), path.join(dir.path, 'fresh.db')];
+  const fixturePath = path.join(dir.path, 'kept.db');
+  const freshPath = path.join(dir.path, 'fresh.db');
   await writeFile(fixturePath, gunzipSync(await fixture('estate.sqlite.gz')));
   const before = readRows(fixturePath);
   {
@@ -80,7 +81,8 @@ test('a MongoDB database from the first release reads the same, and new document
   const fixtureDocuments = BSON.EJSON.parse(String(await fixture('estate.mongo.json')), {
     relaxed: false,
   }) as Documents;
-  const [from, to] = [mongo.freshDatabase(), mongo.freshDatabase()];
+  const from = mongo.freshDatabase();
+  const to = mongo.freshDatabase();
   const open = (database: string) =>
     openMongoStore({ url, user, password, database, selectTimeoutMs: 30_000 });
   // Create the estate first, so that it has its indexes.

@@ -56,7 +56,8 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
     const newest = openSnapshot(sealed, options, [snapshot.key]);
     assertNoRollback(newest, snapshot, file);
     await replaceStateFile(file, zSealedSnapshot, sealed);
-    [snapshot, accepted] = [newest, message];
+    snapshot = newest;
+    accepted = message;
   };
   await refresh();
   return {

@@ -40,7 +40,10 @@ export function openSnapshotStream(bus: StateBus): SnapshotStream {
     async read() {
       const barrierSeq = (await bus.appendEntry(KMS_BARRIER_SUBJECT, new Uint8Array())) ?? 0;
       // The stream was recreated.
-      if (barrierSeq <= seenSeq) [seenSeq, newest] = [0, undefined];
+      if (barrierSeq <= seenSeq) {
+        seenSeq = 0;
+        newest = undefined;
+      }
       for (
         const deadlineMs = performance.now() + READ_TIMEOUT_MS;
         performance.now() < deadlineMs;

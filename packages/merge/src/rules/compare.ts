@@ -8,9 +8,11 @@ import type { Value } from '@colonnade/value';
  */
 export function compareFact(fact: Value, bound: RuleValue): number {
   const isVersion = typeof bound === 'string' && bound.includes('.');
-  const [number, limit] = [toNumber(fact), toNumber(bound)];
+  const number = toNumber(fact);
+  const limit = toNumber(bound);
   if (!isVersion && number !== undefined && limit !== undefined) return compareNumbers(number, limit);
-  const [factVersion, boundVersion] = [parseVersion(fact), parseVersion(bound)];
+  const factVersion = parseVersion(fact);
+  const boundVersion = parseVersion(bound);
   if (factVersion === undefined || boundVersion === undefined) return Number.NaN;
   for (let i = 0; i < Math.max(factVersion.length, boundVersion.length); i += 1) {
     const sign = compareNumbers(factVersion[i] ?? 0n, boundVersion[i] ?? 0n);

@@ -91,11 +91,9 @@ describe('a rule applied to a minion without an inventory', () => {
 });
 
 test('a negation is unknown as long as its condition is', () => {
-  const [unknown, yes, no] = [
-    '{"field":"os.name","op":"eq","value":"Arch"}',
-    '{"field":"master","op":"eq","value":"east"}',
-    '{"field":"minion_id","op":"glob","pattern":"test-*"}',
-  ];
+  const unknown = '{"field":"os.name","op":"eq","value":"Arch"}';
+  const yes = '{"field":"master","op":"eq","value":"east"}';
+  const no = '{"field":"minion_id","op":"glob","pattern":"test-*"}';
   const cases: readonly (readonly [rule: string, withoutInventory: boolean, withInventory: boolean])[] = [
     [`{"not":${no}}`, true, true],
     [`{"not":${yes}}`, false, false],

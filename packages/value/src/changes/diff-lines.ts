@@ -44,10 +44,8 @@ type Hunk = Record<'common' | 'removed' | 'added', readonly string[]>;
 
 function findHunks(before: readonly string[], after: readonly string[]): Hunk[] {
   const [start, end] = measureCommonEnds(before, after);
-  const [oldLines, newLines] = [
-    before.slice(start, before.length - end),
-    after.slice(start, after.length - end),
-  ];
+  const oldLines = before.slice(start, before.length - end);
+  const newLines = after.slice(start, after.length - end);
   const changes = diffArrays(oldLines, newLines, { maxEditLength: MAX_EDITS }) ?? [
     { value: oldLines, removed: true, added: false },
     { value: newLines, removed: false, added: true },
@@ -67,7 +65,8 @@ function findHunks(before: readonly string[], after: readonly string[]): Hunk[] 
 /** Counts the items that two sequences share at their start, and then at their end. */
 function measureCommonEnds(left: ArrayLike<string>, right: ArrayLike<string>): [start: number, end: number] {
   const shortest = Math.min(left.length, right.length);
-  let [start, end] = [0, 0];
+  let start = 0;
+  let end = 0;
   while (start < shortest && left[start] === right[start]) start += 1;
   while (start + end < shortest && left[left.length - 1 - end] === right[right.length - 1 - end]) end += 1;
   return [start, end];
@@ -90,10 +89,8 @@ function collapseContext(lines: readonly string[], head: number, tail: number): 
 function clipToDifference(text: string, other: string | undefined): Omit<DiffLine, 'role'> {
   if (other === undefined) return { text };
   const [prefixLength, suffixLength] = measureCommonEnds(text, other);
-  const [start, end] = [
-    alignToCodePoint(text, prefixLength),
-    alignToCodePoint(text, text.length - suffixLength),
-  ];
+  const start = alignToCodePoint(text, prefixLength);
+  const end = alignToCodePoint(text, text.length - suffixLength);
   if (Math.max(text.length, other.length) <= MAX_LINE_CHARS) return { text, differs: [start, end] };
   const from = alignToCodePoint(text, Math.max(0, start - CONTEXT_CHARS));
   const to = alignToCodePoint(text, Math.min(text.length, end + CONTEXT_CHARS));

@@ -34,7 +34,8 @@ export function escapeName(name: string): string {
 /** If two different strings probably look the same, names the first pair of characters in which they differ. */
 export function describeLookalikes(before: string, after: string): string | undefined {
   if (before === after || /^\p{ASCII}*$/u.test(before + after)) return undefined;
-  const [oldChars, newChars] = [[...before], [...after]];
+  const oldChars = [...before];
+  const newChars = [...after];
   const isLookalike = (ascii = '', other = '') => ascii < '\x80' && other >= '\x80' && LOOKALIKE.test(other);
   const looksSame =
     before.normalize('NFKC') === after.normalize('NFKC') ||

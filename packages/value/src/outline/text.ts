@@ -16,7 +16,8 @@ export function formatOutline(outline: Value): string {
 }
 
 function formatMarker(marker: ValueObject): string {
-  const [tag, content] = [getMarkerTag(marker), getMarkerContent(marker)];
+  const tag = getMarkerTag(marker);
+  const content = getMarkerContent(marker);
   switch (tag) {
     case '!int':
       return typeof content === 'string' ? content : formatOutline(content);

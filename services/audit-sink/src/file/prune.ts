@@ -85,7 +85,8 @@ async function readRemovedRange(expired: readonly RotatedLog[]): Promise<Removed
     const end = journal === undefined ? undefined : await readJournalEnd(journal);
     if (end !== undefined) journalEnds.push(end);
   }
-  const [first, last] = [journalEnds[0], journalEnds.at(-1)];
+  const first = journalEnds[0];
+  const last = journalEnds.at(-1);
   if (first === undefined || last === undefined) return undefined;
   const { seq, head } = toChainPoint(last);
   return { from: first.header.seq + 1, to: seq, keptFrom: head };

@@ -85,7 +85,8 @@ async function finishRotation(logPath: string, names: LogFileNames): Promise<voi
   const newest = (await names.listRotated()).at(-1);
   if (newest?.journal === undefined || newest.log !== undefined || newest.gz !== undefined) return;
   if ((await statInode(names.journal)) !== undefined) return;
-  const [log, journal] = [await statInode(logPath), await readJournalEnd(newest.journal)];
+  const log = await statInode(logPath);
+  const journal = await readJournalEnd(newest.journal);
   if (log === undefined || journal === undefined) return;
   const end = journal.last?.end ?? 0;
   if ((await matchLogToJournal(log, end, journal, { log: logPath, journal: newest.journal })) === 'else')

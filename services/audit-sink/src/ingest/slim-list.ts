@@ -25,7 +25,10 @@ const EVENT_DEPTH = 3;
 /** Drop bodies until only this fraction of the limit is used, so that the next chunk doesn't force another drop. */
 const TARGET_FILL = 0.75;
 
-const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const COLON = 0x3a;
 const OPENING: ReadonlySet<number> = new Set([0x7b, 0x5b]);
 const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
 
@@ -92,8 +95,11 @@ function dropLargest(segments: readonly Segment[], bytesToFree: number): number 
  * index
  */
 function createScanner() {
-  let [depth, event] = [0, 0];
-  let [inString, isEscaped, inBody] = [false, false, false];
+  let depth = 0;
+  let event = 0;
+  let inString = false;
+  let isEscaped = false;
+  let inBody = false;
   /** The last string read in the list object or an event. It is a key if a colon follows. */
   let text = '';
   let listKey = '';

@@ -5,7 +5,8 @@ import { readKmsConfig } from '../config.ts';
 import { loadRootKeys } from './configured-keys.ts';
 import { runKeyCommand } from './key-command.ts';
 
-const [KEY, OLD_KEY] = [randomBytes(32).toString('base64'), randomBytes(32).toString('base64')];
+const KEY = randomBytes(32).toString('base64');
+const OLD_KEY = randomBytes(32).toString('base64');
 
 const load = (env: Record<string, string>) =>
   loadRootKeys(readKmsConfig({ KMS_STATE_DIR: '/unused', NATS_NKEY_SEED: 'unused', ...env }));

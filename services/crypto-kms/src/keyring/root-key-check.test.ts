@@ -16,7 +16,8 @@ const WORKING_SCRIPT = `echo ${KEY}`;
 async function prepare(t: TestContext) {
   const temp = await tempDir('root-key-check');
   t.after(() => temp[Symbol.asyncDispose]());
-  const [script, runs] = [path.join(temp.path, 'unwrap'), path.join(temp.path, 'runs')];
+  const script = path.join(temp.path, 'unwrap');
+  const runs = path.join(temp.path, 'runs');
   const state = createFolderState(temp.path);
   const setScript = (text: string) => Promise.all([writeFile(script, text), writeFile(runs, '')]);
   async function open(env: Record<string, string> = {}, sharedState: KmsState = state) {
@@ -71,7 +72,8 @@ test('reports a warning from startup without running the command again', async (
 
 test('all replicas together try a wrong PIN once, until one of them starts again', async (t) => {
   const { behave, start, countRuns } = await prepare(t);
-  const [first, second] = [await start(), await start()];
+  const first = await start();
+  const second = await start();
   await behave('echo wrong PIN >&2; exit 1');
   for (const check of [first, second, first, second]) assert.match(await check(), /^paused: .*wrong PIN$/u);
   assert.equal(await countRuns(), 1);

@@ -41,7 +41,8 @@ test('rotates a key that is old enough, once across all replicas', async () => {
 test('only loads versions from other replicas if there is no maximum age', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: createFolderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
-  const [localKeyring, otherKeyring] = [await openKeyring(options), await openKeyring(options)];
+  const localKeyring = await openKeyring(options);
+  const otherKeyring = await openKeyring(options);
   const versionCounts: number[] = [];
   const onRefreshed = (versions: readonly unknown[]) => void versionCounts.push(versions.length);
   await otherKeyring.rotate();
@@ -80,7 +81,9 @@ test('does nothing automatically that cannot be audited', async () => {
   await assert.rejects(next.undestroy(1), { code: 'conflict', message: /is gone/u });
 });
 
-const [MINUTE_MS, HOUR_MS, MONTH_MS] = [60_000, 3_600_000, 30 * 86_400_000];
+const MINUTE_MS = 60_000;
+const HOUR_MS = 3_600_000;
+const MONTH_MS = 30 * 86_400_000;
 
 async function scheduleIdentityKey(dir: string) {
   const clock = { ms: 1_800_000_000_000 };

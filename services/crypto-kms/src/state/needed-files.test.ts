@@ -64,7 +64,8 @@ test('a folder that is written back has the changes made since the last check', 
 
 test('a configured KEK file is needed even if there is a keyring', async () => {
   await using dir = await tempDir('needed');
-  const [kekFile, rootKeyFile] = [path.join(dir.path, 'kek'), path.join(dir.path, 'root')];
+  const kekFile = path.join(dir.path, 'kek');
+  const rootKeyFile = path.join(dir.path, 'root');
   for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
   const list = trackFileCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
   const listProblems = () => list().flatMap((file) => file.findProblem() ?? []);

@@ -7,7 +7,8 @@ import { loadRsaKey } from './rsa-keys.ts';
 
 test('rejects a short key, a key that others can read, and a file with no key', async () => {
   await using dir = await tempDir('rsa');
-  const [readableFile, textFile] = [await writeRsaKey(dir.path, 'open'), `${dir.path}/text`];
+  const readableFile = await writeRsaKey(dir.path, 'open');
+  const textFile = `${dir.path}/text`;
   await chmod(readableFile, 0o644);
   await writeFile(textFile, 'no key', { mode: 0o600 });
   for (const file of [

@@ -103,10 +103,8 @@ export async function activatePolicies(
       });
   const activated = await watch.time(GENERATION_STEPS.swap, async () => {
     if (approved.length > 0) store.beginSwap(approved.map(({ minion }) => minion));
-    const [sharedActive, sharedApproved] = [
-      await share(alreadyActive, 'current'),
-      await share(approved, 'next'),
-    ];
+    const sharedActive = await share(alreadyActive, 'current');
+    const sharedApproved = await share(approved, 'next');
     const swapped = await filterMinions(sharedApproved, async (policy) => {
       await swapFolders(getFolders(context, policy.minion));
       return true;

@@ -76,10 +76,8 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
  * generation. Otherwise they are activated in batches.
  */
 function createWriter(concurrency: number, context: ActivationContext & StepDeps, failed: MinionFailure[]) {
-  const [forEachMinion, forEachBatch] = [
-    createLimitedForEach(concurrency),
-    createLimitedForEach(BATCH_CONCURRENCY),
-  ];
+  const forEachMinion = createLimitedForEach(concurrency);
+  const forEachBatch = createLimitedForEach(BATCH_CONCURRENCY);
   return async (changed: NewPolicy[]): Promise<void> => {
     const nodeHooks = await findNodeHooks(context.hooks);
     const [forEach, size] =

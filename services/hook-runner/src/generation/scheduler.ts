@@ -47,7 +47,8 @@ export function createScheduler(
 
   const takeChanges = (): TraceContext | undefined => {
     const trace = firstTrace;
-    [changes, firstTrace] = [0, undefined];
+    changes = 0;
+    firstTrace = undefined;
     return trace;
   };
   const planRetry = (id: string, { why, initialMs }: GenerationFailure): Retry => {
@@ -106,7 +107,8 @@ export function createScheduler(
     generateIfDue: (stop) =>
       generateIfDue(stop).catch((error: unknown) => {
         // After a store error, the folders may no longer match the store, so check them again.
-        [lastId, retry] = [undefined, undefined];
+        lastId = undefined;
+        retry = undefined;
         throw error;
       }),
   };

@@ -169,14 +169,16 @@ function toRow({ subject, payload }: StoredMessage): HistoryRow {
  */
 export async function trackChanges({ bus, store, lease, telemetry }: CopyDeps): Promise<void> {
   await store.rows.track(async function* () {
-    let [afterSeq, count] = [0, 0];
+    let afterSeq = 0;
+    let count = 0;
     for (
       let page = await readHistoryRows(bus, 0);
       page !== undefined;
       page = await readHistoryRows(bus, afterSeq)
     ) {
       yield page.rows;
-      [afterSeq, count] = [page.lastSeq, count + page.rows.length];
+      afterSeq = page.lastSeq;
+      count = count + page.rows.length;
       await lease.renewIfDue();
     }
     if (afterSeq < lease.claimSeq) throw staleReadError();

@@ -85,7 +85,10 @@ export async function claimLease(
 
 function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: number): HeldLease {
   const lost = new AbortController();
-  let [record, stored, seq, renewedMs] = [claim, claim, claimSeq, claimedMs];
+  let record = claim;
+  let stored = claim;
+  let seq = claimSeq;
+  let renewedMs = claimedMs;
   const remainingMs = () => renewedMs + LEASE_HOLD_MS - performance.now();
   const scheduleExpiry = () => setTimeout(() => lost.abort(), Math.max(0, remainingMs()));
   let expiry = scheduleExpiry();
@@ -99,10 +102,13 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
    */
   const renewWith = async (send: (payload: Uint8Array) => Promise<number | undefined>): Promise<boolean> => {
     if (!isHeld()) throw leaseLostError();
-    const [sent, sentMs] = [record, performance.now()];
+    const sent = record;
+    const sentMs = performance.now();
     const next = await send(encode(zLease, sent));
     if (next === undefined) return false;
-    [stored, seq, renewedMs] = [sent, next, sentMs];
+    stored = sent;
+    seq = next;
+    renewedMs = sentMs;
     clearTimeout(expiry);
     expiry = scheduleExpiry();
     return true;

@@ -18,14 +18,16 @@ export type ReaderPresence = 'now' | 'lately' | 'none';
  * The longer it was seen, the longer it must be missing to count as gone, up to TAKEOVER_MS.
  */
 export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
-  let [sightings, misses] = [0, 0];
+  let sightings = 0;
+  let misses = 0;
   return {
     /** @throws ColonnadeError if NATS does not respond and no reader has been seen yet */
     async poll(): Promise<ReaderPresence> {
       try {
         const pulls = await Promise.all([hooksConsumer, affectedMinionsConsumer].map(bus.countPulls));
         if (pulls.some((count) => count > 0)) {
-          [sightings, misses] = [Math.min(sightings + 1, MAX_POLLS), 0];
+          sightings = Math.min(sightings + 1, MAX_POLLS);
+          misses = 0;
           return 'now';
         }
         misses += 1;

@@ -134,17 +134,22 @@ async function claim(
 /** Tracks what a runner has learned from polling the lease. */
 function createLeaseWatch(lock: string) {
   let newest: ObservedLease | undefined;
-  let [silentMs, quietPolls, polledMs] = [0, 0, performance.now()];
-  let [isAlive, isOutdated] = [false, false];
+  let silentMs = 0;
+  let quietPolls = 0;
+  let polledMs = performance.now();
+  let isAlive = false;
+  let isOutdated = false;
   return {
     /**
      * Resets the count, so that it stays at 0 if this poll fails.
      * @returns how many consecutive polls have found no active runner
      */
     beginPoll(): number {
-      const [count, gapMs] = [quietPolls, performance.now() - polledMs];
+      const count = quietPolls;
+      const gapMs = performance.now() - polledMs;
       silentMs += Math.min(gapMs, MAX_POLL_GAP_MS);
-      [quietPolls, polledMs] = [0, performance.now()];
+      quietPolls = 0;
+      polledMs = performance.now();
       return gapMs > MAX_POLL_GAP_MS ? 0 : count;
     },
     endPoll(count: number): void {
@@ -153,7 +158,10 @@ function createLeaseWatch(lock: string) {
     recordLease(observed: ObservedLease | undefined): ObservedLease | undefined {
       if (observed === undefined || observed.seq === newest?.seq) return observed;
       isAlive ||= newest !== undefined && observed.lock !== lock && observed.seq > newest.seq;
-      [newest, silentMs, polledMs, isOutdated] = [observed, 0, performance.now(), false];
+      newest = observed;
+      silentMs = 0;
+      polledMs = performance.now();
+      isOutdated = false;
       return observed;
     },
     recordReader(): void {

@@ -60,7 +60,8 @@ export async function sharePolicies({ config, store, telemetry }: Deps, claim: L
   const { shared } = store.generations;
   shared.restart();
   if (config.failover === undefined) return;
-  let [tooLarge, unreadable] = [0, 0];
+  let tooLarge = 0;
+  let unreadable = 0;
   await forEachConcurrently(await listMinionFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
     if (!shared.isEnabled()) return;
     const folders = getPolicyFolders(config.stateDir, minion.master, minion.id);

@@ -88,7 +88,8 @@ export async function runHook(
     listener.onSlow(command.timeouts.warnMs);
   };
   const finish = (outcome: ExitOutcome, end?: ProcessExit): HookOutcome => {
-    const [out, err] = [stdout.end(), stderr.end()];
+    const out = stdout.end();
+    const err = stderr.end();
     return {
       ...outcome,
       code: end?.code ?? undefined,

@@ -83,7 +83,9 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
       const sql = 'SELECT rowid AS place, * FROM uncopied WHERE rowid > ? ORDER BY rowid LIMIT ?';
       const changes = db.all<ChangeRow>(sql, sentRowId, limit);
       const rows = new Map<string, HistoryRow>();
-      let [count, bytes, last] = [0, 0, 0];
+      let count = 0;
+      let bytes = 0;
+      let last = 0;
       for (const { name, id, place } of changes) {
         if (bytes >= maxBytes) break;
         const key = `${name}.${id}`;
@@ -91,11 +93,13 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
         // Order each row by its most recent change.
         if (!rows.delete(key)) bytes += row.payload.length;
         rows.set(key, row);
-        [count, last] = [count + 1, place];
+        count = count + 1;
+        last = place;
       }
       if (count === 0) return false;
       await send([...rows.values()]);
-      [sentCount, sentRowId] = [sentCount + count, last];
+      sentCount = sentCount + count;
+      sentRowId = last;
       // If a power loss undoes this, the rows are simply sent again.
       write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
       // An empty table numbers its rows from 1 again.

@@ -87,7 +87,8 @@ export function describePillar(
 ): ProposalRow[] {
   const pillar = after ?? before;
   if (pillar === undefined) return [];
-  const [previous, current] = [before && toPillarForm(before), after && toPillarForm(after)];
+  const previous = before && toPillarForm(before);
+  const current = after && toPillarForm(after);
   const isSecret = before !== undefined && after !== undefined && hasChangedSecrets(before, after);
   const change: DescribedChange = {
     kind: 'pillar',

@@ -73,7 +73,8 @@ export async function previewFacts(
   const secretIds = createSecretIds(store, since, new Set(change.mutations.map(getExistingPid)), () =>
     kms.listAuthorities(startCall(config.requestBudgetMs)),
   );
-  const [changed, entering] = [createLedger(), createLedger()];
+  const changed = createLedger();
+  const entering = createLedger();
   const createWatch =
     (ledger: Ledger, wants: (covering: BeforeAfter<readonly string[]>) => boolean): WatcherFactory =>
     (estateChange) => {
@@ -115,7 +116,8 @@ export async function previewFacts(
   // A minion that the change itself adds counts too, even if it has registered in the meantime.
   const writtenKeys = new Set(change.mutations.map(getMutatedMinionKey));
   const existed = (key: string, tick: number) => tick <= since || olderKeys.has(key) || writtenKeys.has(key);
-  const [changedResult, enteringResult] = [changed.result(existed), entering.result(existed)];
+  const changedResult = changed.result(existed);
+  const enteringResult = entering.result(existed);
   const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
   const display =
     outcome.effects &&
@@ -152,7 +154,9 @@ type Ledger = ReturnType<typeof createLedger>;
 
 /** Records the distinct rows of the minions that it is given, and which minion has which. */
 function createLedger() {
-  const [rows, paths, omitted] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const rows = new Set<string>();
+  const paths = new Set<string>();
+  const omitted = new Set<string>();
   const tally = createEffectsTally((path) => omitted.add(path));
   const minions: MinionRows[] = [];
   // Minions with the same layers share their outcomes.

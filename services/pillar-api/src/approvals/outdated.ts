@@ -153,7 +153,8 @@ export async function compareWithCurrent(
   );
   const overtaken = new Map<string, OvertakenPillar>();
   for (const mutation of mutations) {
-    const [pid, key] = [getExistingPid(mutation), getMutatedMinionKey(mutation)];
+    const pid = getExistingPid(mutation);
+    const key = getMutatedMinionKey(mutation);
     if (key !== undefined && 'expect' in mutation && isAsExpected(minions.get(key), mutation.expect))
       continue;
     if (pid === undefined) {

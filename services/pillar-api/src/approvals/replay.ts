@@ -72,7 +72,8 @@ export function replayEdits(base: StoredValue, proposed: StoredValue, current: S
 /** Whether two versions of a pillar differ in nothing but their generated values. */
 export function isOnlyRotated(base: StoredValue, current: StoredValue): boolean {
   if (isWholeSecret(base) || isWholeSecret(current)) return false;
-  const [baseOutline, currentOutline] = [getOutline(base), getOutline(current)];
+  const baseOutline = getOutline(base);
+  const currentOutline = getOutline(current);
   return (
     baseOutline.hidden === currentOutline.hidden &&
     valuesIdentical(
@@ -133,7 +134,8 @@ function createRotationMapper(base: Value, current: Value): (outline: Value) => 
   return (outline) =>
     mapMarkers(outline, ({ tag, marker }) => {
       const state = tag === '!generate' ? getGeneratedState(marker) : undefined;
-      const [before, after] = [baseRecipes?.get(state?.id), currentRecipes?.get(state?.id)];
+      const before = baseRecipes?.get(state?.id);
+      const after = currentRecipes?.get(state?.id);
       if (state === undefined || before === undefined || after === undefined) return marker;
       const isRotated =
         isSame(state, getGeneratedState(before)) && isSame(getRecipe(before), getRecipe(after));

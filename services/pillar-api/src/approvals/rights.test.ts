@@ -67,7 +67,8 @@ test('with sign-in, only a signed-in person can approve, and a token counts as i
 });
 
 test('the supplier of a secret can neither approve nor acknowledge the apply that stores it', () => {
-  const [lead, deputy] = [buildSignedInPerson('lead'), buildSignedInPerson('deputy')];
+  const lead = buildSignedInPerson('lead');
+  const deputy = buildSignedInPerson('deputy');
   const proposal = buildProposal(buildSignedInPerson('editor'), {
     fileSecrets: { suppliers: [buildOldTokenHolder('lead')], reused: [] },
     approvals: [lead, deputy].map((person) => ({ person, digest: 'd', atMs: 0 })),

@@ -32,7 +32,8 @@ export function findApprovalRefusal(
   proposal: Proposal,
   protections: readonly ReviewedProtection[],
 ): OptionalRefusal {
-  const [{ author }, authors] = [proposal, listAuthors(proposal)];
+  const { author } = proposal;
+  const authors = listAuthors(proposal);
   const { person } = reviewer;
   if (protections.length === 0)
     return new ColonnadeError('conflict', 'no protection holds this proposal, so it needs no approval');
@@ -109,7 +110,8 @@ export function findAcknowledgeable(
   proposal: Proposal,
   currentProtections: readonly ProtectionRecord[],
 ): string[] | ColonnadeError {
-  const [{ createdAtMs }, authors] = [proposal, listAuthors(proposal)];
+  const { createdAtMs } = proposal;
+  const authors = listAuthors(proposal);
   const { person } = reviewer;
   const pending = listUnacknowledgedProtections(proposal);
   if (pending.length === 0) return isAdmin(reviewer) ? [] : createForbiddenError('only an admin can do this');

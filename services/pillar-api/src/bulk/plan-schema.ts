@@ -11,7 +11,8 @@ export async function planSchema(
   const { collection_id: collectionId, name } = input;
   const record = draftSchema({ collectionId, name }, input);
   const existing = await lookup.getSchema(record.id);
-  const [before, after] = [existing && toSchemaForm(existing), toSchemaForm(record)];
+  const before = existing && toSchemaForm(existing);
+  const after = toSchemaForm(record);
   const planned = {
     kind: 'schema',
     key: record.id,

@@ -243,7 +243,8 @@ export function createPillarComparer({
       const collectKeys = (outcomes: readonly PillarComparison[]) =>
         new Set(outcomes.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
       // A row that `auto` withholds doesn't stand for one that another environment delivers.
-      const [allKeys, deliveredKeys] = [collectKeys(auto), collectKeys(auto.filter(({ fails }) => !fails))];
+      const allKeys = collectKeys(auto);
+      const deliveredKeys = collectKeys(auto.filter(({ fails }) => !fails));
       const added = others.flat().map((outcome) => {
         const isNew = ({ key }: { key: string }) => !(outcome.fails ? allKeys : deliveredKeys).has(key);
         return { ...outcome, rows: outcome.rows.filter(isNew), broken: outcome.broken.filter(isNew) };

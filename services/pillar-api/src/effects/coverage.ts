@@ -60,7 +60,8 @@ export function createCoverageTracker(
     },
     async result(): Promise<CoverageLookup> {
       const groupSizes = new Map([...groups.values()].map((group) => [group, group.size]));
-      const [total, sizes] = [sumCounts(groupSizes), countByCollection(groupSizes)];
+      const total = sumCounts(groupSizes);
+      const sizes = countByCollection(groupSizes);
       const isEstate = await isAllSeen(undefined, total);
       for (const [id, size] of sizes)
         if (!isEstate && size > 1 && !(await isAllSeen(id, size))) sizes.delete(id);

@@ -39,7 +39,8 @@ export function diffMergedPillar(
   after: OutlineResolution | undefined,
   isExact = false,
 ): { rows: PillarDiffRow[]; more: boolean } {
-  const [left, right] = [before && toComparable(before), after && toComparable(after)];
+  const left = before && toComparable(before);
+  const right = after && toComparable(after);
   const { changes, more } =
     left === undefined || right === undefined
       ? { changes: left === right ? [] : [{ path: '', before: left, after: right }], more: false }

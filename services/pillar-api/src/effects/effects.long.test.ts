@@ -269,7 +269,8 @@ test('reordered keys are not a changed secret, and do not show a value that beco
       shown.secret,
     ]);
   };
-  const [password, other] = [{ $enc: { stamp: 'a' } }, { $enc: { stamp: 'b' } }];
+  const password = { $enc: { stamp: 'a' } };
+  const other = { $enc: { stamp: 'b' } };
   const masked = `{"user":"shop","password":"${SECRET_MASK}"}`;
   assert.deepEqual(diffRows({ user: 'shop', password }, { password, user: 'shop' }), [
     ['db', masked, undefined],
@@ -458,7 +459,8 @@ test('the effects match the difference between full merges before and after the 
     const before = await Promise.all(Object.keys(MINIONS).map(mergeWhole));
     await estate.write(mutation);
     for (const [i, id] of Object.keys(MINIONS).entries()) {
-      const [previous, current] = [before[i] as (typeof before)[number], await mergeWhole(id)];
+      const previous = before[i] as (typeof before)[number];
+      const current = await mergeWhole(id);
       const collectBrokenPaths = ({ faults }: typeof current) =>
         new Set(faults.map((problem) => describeFieldPath(problem.path, problem.name)));
       const isOwn = ({ minions }: { minions: string[] }) => minions.includes(`m/${id}`);
@@ -742,10 +744,8 @@ test('effects are described by the collections that they cover completely', asyn
     const effects = await findEffects(store, references, mutations, { onCoverage });
     return viewOutcome(effects, { getCoverage })?.coverage;
   };
-  const [web, db] = [
-    { id: 'web', count: 4 },
-    { id: 'db', count: 2 },
-  ];
+  const web = { id: 'web', count: 4 };
+  const db = { id: 'db', count: 2 };
   assert.deepEqual(await coverage(create('base', 'motd', 1)), [{ all: true }]);
   assert.deepEqual(await coverage(create('eu', 'motd', 1)), [{ collections: [web], others: 0 }]);
   assert.deepEqual(await coverage(create('web', 'motd', 1), create('db', 'motd', 1)), [

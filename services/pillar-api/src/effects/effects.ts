@@ -273,7 +273,8 @@ async function compareAll(
     scopes: new Map<string, ScopePillars>(),
     schemas: schemaChange.sides[i],
   }));
-  const [loaded, loadedFor] = [new Set<string>(), new Set<string>()];
+  const loaded = new Set<string>();
+  const loadedFor = new Set<string>();
   /** Reads the shared scopes of the members of these collections, unless they have been read. */
   const load = async (collections: readonly string[]) => {
     const newCollections = new Set(collections).difference(loadedFor);

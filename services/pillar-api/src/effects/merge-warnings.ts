@@ -167,7 +167,8 @@ function describeLoss(
 /** Returns the paths at which a pillar has new values. A pillar that is new in its place is new as a whole. */
 function findWrittenPaths(pillar: PillarRecord, before: PillarRecord | undefined): string[][] {
   const isSamePlace = before?.pillarenv === pillar.pillarenv && before.name === pillar.name;
-  const [previous, current] = [isSamePlace ? getPillarContent(before) : undefined, getPillarContent(pillar)];
+  const previous = isSamePlace ? getPillarContent(before) : undefined;
+  const current = getPillarContent(pillar);
   if (previous === undefined || current === undefined) return [[]];
   const differences = [...findDifferences(previous, current, isMarker)];
   // A removal can take effect even though the pillar no longer supplies anything at that path.

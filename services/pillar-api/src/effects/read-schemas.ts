@@ -47,7 +47,8 @@ export function compareSchemas(
   schemas: BeforeAfter<readonly SchemaDraft[]>,
   change: EstateDiff | undefined,
 ): SchemaChange {
-  const [stored, after] = [new Set(schemas[0]), schemas[1]];
+  const stored = new Set(schemas[0]);
+  const after = schemas[1];
   const written = after.filter((schema) => !stored.has(schema));
   const movesMinions = change !== undefined && (change.movesScopes || change.minions[1].size > 0);
   const collectionSchemas = movesMinions

@@ -9,7 +9,8 @@ import { createReferenceCache } from './reference-cache.ts';
 test('a caller sees its own write, even if an earlier read is still under way', async () => {
   await using dir = await tempDir('references');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
-  const [hasRead, canRespond] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const hasRead = Promise.withResolvers<void>();
+  const canRespond = Promise.withResolvers<void>();
   const references = createReferenceCache({
     ...store,
     async listOutlines(page) {

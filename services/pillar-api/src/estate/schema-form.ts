@@ -24,7 +24,8 @@ export function draftSchema(
     });
   }
   const { collectionId, name } = place;
-  const [id, document] = [formatSchemaId(place), stringifyOrdered(schema)];
+  const id = formatSchemaId(place);
+  const document = stringifyOrdered(schema);
   return requireAllFields('schema.put', { id, collectionId, name, isRequired: required, document });
 }
 

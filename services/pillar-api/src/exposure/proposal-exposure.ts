@@ -114,7 +114,8 @@ export async function traceReveals(
   const findings: ExposureFinding[] = [];
   const reveals: Reveal[] = [];
   for (const { at, uri, revealed } of entries) {
-    const [atMs, fields] = [Date.parse(at), revealed?.fields];
+    const atMs = Date.parse(at);
+    const fields = revealed?.fields;
     // The search shortens long URIs, which may cut off the proposal.
     const isTruncated = uri.length >= LIMITS.auditSearchChars;
     const id = isTruncated ? '' : new URLSearchParams(uri.split('?')[1]).get('proposal');

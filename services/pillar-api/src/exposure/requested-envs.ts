@@ -24,7 +24,8 @@ export async function readRequestedEnvs(
     throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', { field: 'cursor' });
   const reservedMs = remainingMs(call) / 2;
   const result: RequestedEnvs = { envs: new Set(), limits: [], next: undefined };
-  let [keyIndex, after] = [Number(index), auditCursor || undefined];
+  let keyIndex = Number(index);
+  let after = auditCursor || undefined;
   for (let key = keys[keyIndex]; key !== undefined; key = keys[keyIndex]) {
     if (remainingMs(call) < reservedMs) return { ...result, next: `${keyIndex}:${after ?? ''}` };
     const merges = { resource: 'minions/pillar', namespace: key.master, name: key.id, with_pillarenv: true };

@@ -6,7 +6,8 @@ import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { viewFindings } from './secrets.ts';
 import { findSecretsKnownToUser, type Reveal } from './trace.ts';
 
-const [ID_A, ID_B] = ['a'.repeat(12), 'b'.repeat(12)];
+const ID_A = 'a'.repeat(12);
+const ID_B = 'b'.repeat(12);
 const wholeSecret = (text: string) => ({ value: { $enc: { ct_b64: text } } });
 const fields = (ids: Record<string, string>) => {
   const value = Object.fromEntries(Object.entries(ids).map(([key, id]) => [key, { '!sealed': id }]));

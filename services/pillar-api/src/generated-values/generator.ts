@@ -124,7 +124,8 @@ export function createValueGenerator(
       nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + computeBackoffMs(failedPasses, RETRY));
   };
   const runMinionPass = async (round: JobRound): Promise<void> => {
-    const [changed, writtenPids] = [new Set(minions), [...pids]];
+    const changed = new Set(minions);
+    const writtenPids = [...pids];
     minions.clear();
     pids.clear();
     for (const pid of writtenPids) {

@@ -46,7 +46,8 @@ export function getChangeOp({
 
 export function buildChangeRows({ kind, scope, name, before, after, hidden }: ComparedRecord): ChangeRow[] {
   const buildRow = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
-    const [hadSecret, hasSecret] = [containsSecret(sides.before), containsSecret(sides.after)];
+    const hadSecret = containsSecret(sides.before);
+    const hasSecret = containsSecret(sides.after);
     // Mask the old value, since it may be the one that is becoming secret.
     const maskedBefore = hasSecret && !hadSecret && sides.before !== undefined ? SECRET_MASK : sides.before;
     return {

@@ -15,7 +15,8 @@ const MAX_CHECKED = 100;
 export async function findDriftWarnings(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const { before, after } of pillars.slice(0, MAX_CHECKED)) {
-    const [pillar, owner] = [after ?? before, await findDriftedRepository(store, { before, after })];
+    const pillar = after ?? before;
+    const owner = await findDriftedRepository(store, { before, after });
     if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
     const { pillarenv, name } = pillar;
     const detail = `the repository ${owner} owns ${name}, so applying this causes drift: its next apply is refused until someone runs "colonnade pull" and commits the result`;

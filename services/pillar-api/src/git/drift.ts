@@ -246,7 +246,8 @@ async function* iterateVersionsAfter(store: Store, pid: string, tick: number): A
 
 function hasSameForm(version: PillarVersion, other: PillarRecord): boolean {
   if (version.purged) return false;
-  const [left, right] = [toPillarForm(version), toPillarForm(other)];
+  const left = toPillarForm(version);
+  const right = toPillarForm(other);
   return left.hidden === right.hidden && valuesIdentical(left.form, right.form);
 }
 
@@ -344,7 +345,8 @@ async function describeDrift(
     ? `the schema of ${describeFieldPath([], schema.name)}`
     : pillar && describeFieldPath([], pillar.name);
   const label = name === undefined ? formatFileScope(scope) : `${name} in ${formatFileScope(scope)}`;
-  const [earlier, listed] = [causes.slice(0, -MAX_LISTED_WRITES), causes.slice(-MAX_LISTED_WRITES)];
+  const earlier = causes.slice(0, -MAX_LISTED_WRITES);
+  const listed = causes.slice(-MAX_LISTED_WRITES);
   const reasons = await store.readReasons(listed.flatMap(({ tick }) => tick ?? []));
   const getEmergencySuffix = ({ tick = 0 }: DriftCause) => (emergencies.has(tick) ? ' in an emergency' : '');
   const writes = listed.map((cause) => {

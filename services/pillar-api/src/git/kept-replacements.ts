@@ -26,7 +26,8 @@ export async function addKeptReplacementNotes(
     for (const marker of secretMarkers) {
       const current = findSealedId(versions[0], marker);
       const i = versions.findIndex((version) => findSealedId(version, marker) !== current);
-      const [earlier, write] = [findSealedId(versions[i], marker), versions[i - 1]];
+      const earlier = findSealedId(versions[i], marker);
+      const write = versions[i - 1];
       if (current === undefined || earlier === undefined || write?.op !== 'update') continue;
       if (write.tick <= seen || !(await store.wasApplied(write.tick))) continue;
       const timestamp = `at ${toIsoTime(write.updatedAtMs)} (clock ${write.tick})`;

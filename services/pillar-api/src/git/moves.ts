@@ -107,7 +107,8 @@ function movePillar(
   entry: Entry,
   applies: EntryFilter,
 ): void {
-  const [from, to] = [toSideKey(entry.from), toSideKey(entry.to)];
+  const from = toSideKey(entry.from);
+  const to = toSideKey(entry.to);
   const getSide = (key: string) => ({
     isStored: estate.pillars.has(key),
     isInFiles: fileIndex.pillars.has(key),
@@ -123,7 +124,8 @@ function moveCollection(
   applies: EntryFilter,
 ): void {
   const getCollectionId = ({ scope }: MovedAddress) => scope.slice('collection '.length);
-  const [from, to] = [getCollectionId(entry.from), getCollectionId(entry.to)];
+  const from = getCollectionId(entry.from);
+  const to = getCollectionId(entry.to);
   const getSide = (id: string) => ({
     isStored: ownsCollection(estate, id),
     isInFiles: fileIndex.collections.has(id),

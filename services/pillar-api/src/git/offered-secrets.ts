@@ -101,7 +101,8 @@ export function createOfferedSecretFinder(
 }
 
 async function readSides(store: Store, mutation: Mutation) {
-  const [pid, tick] = [getExistingPid(mutation), 'expectTick' in mutation ? mutation.expectTick : undefined];
+  const pid = getExistingPid(mutation);
+  const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
   const version = pid === undefined ? undefined : await store.getVersion(pid, tick);
   // The history may have dropped that version, but the proposed value still needs the pillar's place.
   const base = version ?? (pid === undefined ? undefined : await store.getVersion(pid));

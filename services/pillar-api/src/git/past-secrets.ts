@@ -67,7 +67,8 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
         if (source.name !== place.name || source.pillarenv !== place.pillarenv) return undefined;
         if (source.purged) return 'purged';
         if (source.op === 'delete') continue;
-        const [marker, removal] = [findSecretAtSamePath(source, file, fileMarker), versions[i - 1]];
+        const marker = findSecretAtSamePath(source, file, fileMarker);
+        const removal = versions[i - 1];
         if (marker !== undefined && removal !== undefined) {
           liveIds ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => listSecretIds(pillar)));
           if (laterIds.has(getSecretId(marker)) || liveIds.has(getSecretId(marker))) return undefined;

@@ -20,7 +20,8 @@ export function findReplacedSecrets(
   previousValue: Value,
   currentValue: Value,
 ): ReplacedSecret[] {
-  const [previous, current] = [readOutline(previousValue), readOutline(currentValue)];
+  const previous = readOutline(previousValue);
+  const current = readOutline(currentValue);
   if (previous === undefined || current === undefined) return [];
   return [...findDifferences(previous.value, current.value, isMarker)].flatMap(
     ({ steps, before, after }): ReplacedSecret[] => {

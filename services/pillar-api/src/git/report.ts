@@ -69,7 +69,8 @@ function buildPlanOutcome(
 
 function buildRows(difference: FileDifference): ProposalRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
-  const [{ kind }, scope] = [planned, formatFileScope(difference.scope)];
+  const { kind } = planned;
+  const scope = formatFileScope(difference.scope);
   const compared = { kind, scope, name: (pillar ?? schema)?.name, before, after, hidden };
   const rows = buildChangeRows(compared);
   if (movedFrom === undefined || stored === undefined || pillar === undefined) return rows;

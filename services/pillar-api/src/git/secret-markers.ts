@@ -40,7 +40,8 @@ export function getSecretId(marker: ValueObject): string {
 
 /** Whether a generated value stays when its recipe changes from `before` to `after`. */
 export function keepsGeneratedValue(before: ValueObject, after: ValueObject): boolean {
-  const [left, right] = [getRecipe(before), getRecipe(after)];
+  const left = getRecipe(before);
+  const right = getRecipe(after);
   return left.type === right.type && left.per === right.per && !isDifferentCertificate(before, after);
 }
 

@@ -48,7 +48,8 @@ async function traceSecret(
   const index = versions.findLastIndex(
     (version) => !version.purged && listSealedIds(version).some((sealed) => sealed.id === id),
   );
-  const [first, earlier] = [versions[index], versions.slice(index + 1)];
+  const first = versions[index];
+  const earlier = versions.slice(index + 1);
   if (first === undefined) return undefined;
   const previous = earlier[0]?.purged === false ? earlier[0] : undefined;
   // A move encrypts a whole secret again, which changes its ID.

@@ -28,7 +28,8 @@ export async function estimateUnhandledBytes(
   const stream = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
   const slowest = findSlowestReader([...hooks, ...inboxes], '*');
   if (stream === undefined || slowest === undefined) return { reader: '', bytes: 0 };
-  const [reader, seq] = [slowest.reader, slowest.handledUntil()];
+  const reader = slowest.reader;
+  const seq = slowest.handledUntil();
   const waiting = Math.max(0, stream.lastSeq - seq);
   if (waiting >= stream.messages) return { reader, bytes: stream.bytes };
   return { reader, bytes: await sampleBytesAfter(bus, stream, seq) };

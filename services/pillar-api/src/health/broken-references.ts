@@ -115,7 +115,8 @@ function hasSameScopes(before: Fleet, after: Fleet): boolean {
 
 /** Returns the scope of a changed pillar, minion or inventory. `hasSameScopes` covers the other keys. */
 function toChangedScopes(key: ChangeKey): string[] {
-  const [kind, rest] = [key.slice(0, key.indexOf(':')), key.slice(key.indexOf(':') + 1)];
+  const kind = key.slice(0, key.indexOf(':'));
+  const rest = key.slice(key.indexOf(':') + 1);
   if (kind !== 'minion' && kind !== 'inventory') return kind === 'scope' ? [rest] : [];
   const { master, id } = splitMinionKey(rest);
   return [minionEnv(id, master)];

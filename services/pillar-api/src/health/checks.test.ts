@@ -86,7 +86,9 @@ test('the service event stream is urgent as soon as one service could be rejecte
 });
 
 test('a webhook is a problem if it is not allowed, has long been failing or paused, or refuses an old event', () => {
-  const [url, now, minute] = ['https://a.example/events', Date.now(), 60_000];
+  const url = 'https://a.example/events';
+  const now = Date.now();
+  const minute = 60_000;
   const check = (state: object, oldestAtMs?: number, origins = ['https://a.example']) =>
     checkWebhookDelivery('shop', { url, error: { why: '', atMs: now }, ...state }, oldestAtMs, origins)
       .map(({ problem }) => `${problem?.urgency}: ${problem?.title}`)

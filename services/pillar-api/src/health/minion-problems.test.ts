@@ -53,7 +53,8 @@ async function start() {
       vitals: [{ redis_refusals: refusals }],
     } as unknown as HealthEvidence;
     const checks = ALL_CHECKS.filter(({ name }) => FLEET_CHECK_NAMES.includes(name));
-    const [findings, { counts }] = [await runHealthChecks(checks, evidence), fleet];
+    const findings = await runHealthChecks(checks, evidence);
+    const { counts } = fleet;
     return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
   };
   return { path, store, fail, examine, [Symbol.asyncDispose]: () => resources.disposeAsync() };

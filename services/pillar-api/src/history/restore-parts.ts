@@ -82,7 +82,10 @@ export async function planRestorePart(
     const isPhaseDone = batch.isComplete && page.next === undefined;
     if (isPhaseDone && phase === 'put')
       return { clock, at: start.at, plan, marks: scannedMarks, next: undefined };
-    if (isPhaseDone) [phase, after] = ['put', undefined];
+    if (isPhaseDone) {
+      phase = 'put';
+      after = undefined;
+    }
     if (countChanges(plan) >= limit || remainingPillars <= 0)
       return { clock, at: start.at, plan, marks: scannedMarks, next: { phase, after } };
   }

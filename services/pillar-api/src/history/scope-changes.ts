@@ -124,13 +124,12 @@ function truncateChanges(
 async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChanges> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
   const readPairs = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
-    const [past, now] = [
-      await read(marks.map((mark) => mark.past)),
-      await read(marks.map((mark) => mark.now)),
-    ];
+    const past = await read(marks.map((mark) => mark.past));
+    const now = await read(marks.map((mark) => mark.now));
     return past.map((version, i) => ({ past: version, now: now[i] as PillarVersion }));
   };
-  const [updates, creations] = [await readPairs(plan.update), await readPairs(plan.create)];
+  const updates = await readPairs(plan.update);
+  const creations = await readPairs(plan.create);
   const keepsSecrecy = ({ past, now }: ScopeChange) => isWholeSecret(past) === isWholeSecret(now);
   const secrecyConflicts = [...updates, ...creations].filter((change) => !keepsSecrecy(change));
   const update = updates.filter(keepsSecrecy);

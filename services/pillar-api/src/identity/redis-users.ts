@@ -8,7 +8,8 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
  * @param dir the folder that receives the user's line for users.acl, which contains only a hash of the password
  */
 export async function createRedisUser(master: string, dir: string | undefined) {
-  const [user, password] = [masterRedisUser(master), randomBytes(32).toString('base64url')];
+  const user = masterRedisUser(master);
+  const password = randomBytes(32).toString('base64url');
   const rules = [...buildMasterAclRules(master, password)];
   if (dir !== undefined)
     await replaceFile(path.join(dir, `${user}.acl`), `user ${user} ${rules.join(' ')}\n`, { mode: 0o600 });

@@ -22,7 +22,8 @@ test('a token that an admin deleted before the retirement stays deleted, even wh
 test('a bootstrap token that another process has registered is refused after the retirement', async () => {
   await using dir = await tempDir('retired');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.db') });
-  const [file, token] = [path.join(dir.path, 'token'), `col_revived0_${'a'.repeat(43)}`];
+  const file = path.join(dir.path, 'token');
+  const token = `col_revived0_${'a'.repeat(43)}`;
   await writeFile(file, token, { mode: 0o600 });
   await registerFirstAdmin({ store, file, telemetry: { bootstrapped() {} } });
   const workloads = { authenticate: async () => undefined } as unknown as Authenticator['workloads'];

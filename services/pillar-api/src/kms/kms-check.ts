@@ -90,7 +90,8 @@ export function* splitIntoChunks<T extends { value: Value }>(items: readonly T[]
     const size = toCanonicalBytes(item.value).length;
     if (chunk.length > 0 && (bytes + size > CHUNK_BYTES || chunk.length === LIMITS.kmsBatchItems)) {
       yield chunk;
-      [chunk, bytes] = [[], 0];
+      chunk = [];
+      bytes = 0;
     }
     chunk.push(item);
     bytes += size;

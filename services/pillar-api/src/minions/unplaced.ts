@@ -29,7 +29,8 @@ const findMarked = memoizeByCollections((collections) =>
 /** Returns the marked collections that still have no rule, and those of the masters that have members in them. */
 async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
   const collections = await store.listCollections();
-  const [ids, withStops] = [findMarked(collections), findMastersWithStops(collections)];
+  const ids = findMarked(collections);
+  const withStops = findMastersWithStops(collections);
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])

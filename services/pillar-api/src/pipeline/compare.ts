@@ -61,7 +61,8 @@ export async function compareMinions(
       ? verdicts.schemas !== 'skip'
       : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
   let clock = await deps.clock.getCached();
-  let [firstBroken, checksSchemas] = [await canBreakReferences(), await canBreakSchemas()];
+  let firstBroken = await canBreakReferences();
+  let checksSchemas = await canBreakSchemas();
   let dependencies: PillarDependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
     return { effects: undefined, warnings: [], clock, dependencies };

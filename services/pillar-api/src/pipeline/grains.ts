@@ -48,7 +48,8 @@ export async function completeGrains(
   for await (const keys of batchKeys(inventories.keys())) {
     const stored = await store.pickInventories(keys);
     for (const [key, minion] of await store.pickMinions(keys)) {
-      const [before, after] = [getInventoryGrains(stored.get(key)), getInventoryGrains(inventories.get(key))];
+      const before = getInventoryGrains(stored.get(key));
+      const after = getInventoryGrains(inventories.get(key));
       if (minion === undefined || valuesEqual(before, after)) continue;
       const paths = await readPaths(minion);
       if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;

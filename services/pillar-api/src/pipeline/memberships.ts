@@ -87,7 +87,8 @@ export async function completeMemberships(
     return { ...mutation, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): [string, MinionChange] => {
-    const [ruleCollections, facts] = [byRule.get(key), factsByKey.get(key)];
+    const ruleCollections = byRule.get(key);
+    const facts = factsByKey.get(key);
     const { byRule: _, ...rest } = minion ?? {};
     const joined = minion &&
       ruleCollections && { ...rest, ...joinMemberships(getExplicitCollections(minion), ruleCollections) };

@@ -191,7 +191,8 @@ for (const [title, { given, rivals, reason }] of Object.entries(RACE_CASES)) {
   test(`${title}: both pass their check, and the second to commit is refused`, async () => {
     for (const [first, second] of [rivals, [rivals[1], rivals[0]]] as const) {
       await using estate = await openEstate(...given);
-      const [firstOutcome, secondOutcome] = [await estate.preview(first), await estate.preview(second)];
+      const firstOutcome = await estate.preview(first);
+      const secondOutcome = await estate.preview(second);
       assert.deepEqual([firstOutcome.faults, secondOutcome.faults], [[], []]);
       await estate.submit({ ...first, previewed: firstOutcome });
       await assert.rejects(estate.submit({ ...second, previewed: secondOutcome }), { reason });
@@ -336,7 +337,8 @@ test('a minion that already has too many recipes can be renamed', async () => {
 
 test('registrations and writes to other names or minions never force a recheck', async () => {
   await using estate = await openEstate(requireInteger('port'));
-  const [sharedChange, minionChange] = [create('base', 'port', 80), create('a', 'port', 81)];
+  const sharedChange = create('base', 'port', 80);
+  const minionChange = create('a', 'port', 81);
   const cases = [
     [sharedChange, putMinion('automatic', 'c', ['web'], 'absent'), create('base', 'motd', 'Hello')],
     [minionChange, create('b', 'port', 82), putMinion('membership', 'b', ['web'])],
@@ -385,10 +387,8 @@ const summarizeRefresh = ({ mutations, events }: ChangeOutcome) => ({
   isHarmless: mutations.every((mutation) => mutation.kind === 'inventory.put' && mutation.isHarmless),
   events: events.map(({ type }) => type),
 });
-const [CHANGED, UNCHANGED] = [
-  { isHarmless: false, events: ['minion.updated'] },
-  { isHarmless: true, events: [] },
-];
+const CHANGED = { isHarmless: false, events: ['minion.updated'] };
+const UNCHANGED = { isHarmless: true, events: [] };
 
 test('a grain counts as changed if any scope that the minion can ask for refers to it', async () => {
   await using estate = await openEstate(
@@ -445,7 +445,8 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
     await assert.rejects(estate.submit(overtaken), { reason: 'raced' });
 
     await estate.submit(report('Debian'));
-    const [applied, late] = [await check(approved), await check(report('Canary'))];
+    const applied = await check(approved);
+    const late = await check(report('Canary'));
     // An unchanged inventory delays nothing.
     await estate.submit(report('Debian'));
     await estate.submit(applied);

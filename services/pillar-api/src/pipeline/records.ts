@@ -69,10 +69,8 @@ export async function compareRecords(
       )
       .map((mutation) => formatMinionKey(getRecordRef(mutation) as MinionRecord))
       .filter((key) => !loaded.has(key));
-  const [minionKeys, inventoryKeys] = [
-    listUnreadKeys('minion.', minions),
-    listUnreadKeys('inventory.', inventories),
-  ];
+  const minionKeys = listUnreadKeys('minion.', minions);
+  const inventoryKeys = listUnreadKeys('inventory.', inventories);
   const storedMinions = await readMinions(store, minionKeys);
   for await (const keys of batchKeys(inventoryKeys))
     for (const [key, inventory] of await store.pickInventories(keys))

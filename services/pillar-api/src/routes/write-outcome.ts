@@ -92,7 +92,8 @@ function getOutline(pillar: PillarDraft | undefined): Value | undefined {
 }
 
 function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
-  const [previous, current] = [getOutline(before), getOutline(after)];
+  const previous = getOutline(before);
+  const current = getOutline(after);
   if (after === undefined || current === undefined) return [];
   if (before === undefined) return [{ path: describeFieldPath([], after.name), after: current }];
   if (previous === undefined) return [];

@@ -180,10 +180,8 @@ test('referenced schemas look the same to their other users, and the input is no
         const refTargets = index.locations.flatMap((location) => index.getRefTarget(location) ?? []);
         return refTargets.map((target) => unfold(target, 3));
       };
-      const [targetsBefore, targetsAfter] = [
-        new Set(digestTargets(before.index)),
-        new Set(digestTargets(after)),
-      ];
+      const targetsBefore = new Set(digestTargets(before.index));
+      const targetsAfter = new Set(digestTargets(after));
       for (const target of targetsAfter)
         assert.ok(targetsBefore.has(target), `a target that was not there: ${target}`);
     }),

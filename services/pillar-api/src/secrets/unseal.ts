@@ -67,7 +67,8 @@ async function decryptSelectedFields(
     const steps = requireField(outline, rootPath).path;
     return (path: readonly PathStep[]) => steps.every((step, i) => path[i] === step);
   };
-  const [isUnderField, exceptions] = [createPathMatcher(field), except.map(createPathMatcher)];
+  const isUnderField = createPathMatcher(field);
+  const exceptions = except.map(createPathMatcher);
   const isSelected = ({ tag, path }: { tag: string; path: readonly PathStep[] }) =>
     tag === '!sealed' && isUnderField(path) && !exceptions.some((isExcepted) => isExcepted(path));
   const selected = listMarkers(outline).filter(isSelected);

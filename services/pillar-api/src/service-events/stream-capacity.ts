@@ -77,7 +77,8 @@ export function createStreamCapacity({
   requestBudgetMs,
 }: StreamCapacityDeps): StreamCapacity {
   const measure = createUsageMeter(bus);
-  const [startedBytes, finishedBytes] = [new Map<string, number>(), new Map<string, number>()];
+  const startedBytes = new Map<string, number>();
+  const finishedBytes = new Map<string, number>();
   const queues = new Map<string, Promise<unknown>>();
   const waitingSince = new Map<string, number>();
   let snapshot: UsageSnapshot | undefined;
@@ -142,7 +143,8 @@ export function createStreamCapacity({
     needsFreshSnapshot: boolean,
   ) => {
     const { service = '' } = parseEventSubject(message.subject);
-    const [bytes, receivedAtMs] = [estimateEventBytes(message), performance.now()];
+    const bytes = estimateEventBytes(message);
+    const receivedAtMs = performance.now();
     const admission = Promise.resolve(queues.get(service)).then(() =>
       waitForCapacity(service, bytes, call, receivedAtMs, needsFreshSnapshot),
     );

@@ -64,7 +64,8 @@ export async function openBookmark(
     },
     async storeIfDue() {
       if (getDueInMs() === 0) {
-        [unstored, storedAtMs] = [undefined, performance.now()];
+        unstored = undefined;
+        storedAtMs = performance.now();
         await storedPosition.write(JSON.stringify({ incarnation, ...progress }));
       }
       return getDueInMs();

@@ -45,7 +45,8 @@ test('feeds that catch up together from different positions share their reads', 
     let count = 0;
     for (let afterSeq = start; afterSeq < seqs.length; ) {
       const { page, untilSeq } = await pages.read({ afterSeq, endSeq: seqs.length, limit: 500 });
-      [count, afterSeq] = [count + page.length, untilSeq];
+      count = count + page.length;
+      afterSeq = untilSeq;
     }
     assert.equal(count, seqs.length - start);
   };

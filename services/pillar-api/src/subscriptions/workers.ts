@@ -24,7 +24,8 @@ export function createDeliveryWorkers(
 
   const startIfMissing = (id: string): void => {
     if (workers.has(id)) return;
-    const [group, record] = [getDeliveryGroup(id), roster.get(id)];
+    const group = getDeliveryGroup(id);
+    const record = roster.get(id);
     const checkLease = groups.get(group);
     const subscriber = checkLease && toSubscriber({ ...record, id });
     if (checkLease === undefined || subscriber === undefined) return;

@@ -94,7 +94,8 @@ async function readEntry(
     opened = await openSeal(entry.master, requireRequestBytes(entry));
     if (entry.deliveries > MAX_DELIVERIES)
       throw new ColonnadeError('internal', 'the request was abandoned after two deliveries');
-    const [request, { seal }] = [parseRequest(entry, opened.json), opened];
+    const request = parseRequest(entry, opened.json);
+    const { seal } = opened;
     if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
     return { request, seal, failure: seal && findClockError(request) };
   } catch (error) {

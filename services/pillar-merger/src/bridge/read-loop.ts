@@ -35,7 +35,8 @@ const SATURATED_POLL_MS = 20;
  */
 const MANY_STREAMS = 16;
 /** With many streams, the loop pauses for `GATHER_MS` between reads while it holds more than `BUSY_ENTRIES` entries. */
-const [BUSY_ENTRIES, GATHER_MS] = [32, 3];
+const BUSY_ENTRIES = 32;
+const GATHER_MS = 3;
 
 /**
  * Reads all masters' streams in one blocking call whenever a slot is free. Disposing waits for the current read, so

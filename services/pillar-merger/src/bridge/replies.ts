@@ -32,7 +32,8 @@ export function createReplyStore(redis: Redis): StoreReply {
   let chars = 0;
   const flush = (): void => {
     if (group.length > 0) void storeGroup(redis, group);
-    [group, chars] = [[], 0];
+    group = [];
+    chars = 0;
   };
   return (reply) => {
     if (chars + reply.text.length > MAX_GROUP_CHARS) flush();

@@ -19,7 +19,8 @@ function createPair() {
   return { privateKey, publicKey: derivePublicBridgeKey(privateKey, 'the key') };
 }
 
-const [key, oldKey] = [createPair(), createPair()];
+const key = createPair();
+const oldKey = createPair();
 const seal = await setUpSender(key.publicKey, 'm1');
 
 function buildRequestJson(overrides: object = {}): string {

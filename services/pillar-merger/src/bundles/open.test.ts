@@ -66,7 +66,8 @@ test('a bundle is recreated if its key no longer matches', async () => {
 
 test('a hung response does not delay later merges', async () => {
   const { kms, open } = setUp();
-  const [reached, hanging] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const reached = Promise.withResolvers<void>();
+  const hanging = Promise.withResolvers<void>();
   kms.before = () => {
     reached.resolve();
     return hanging.promise;

@@ -45,7 +45,8 @@ type BatchMember = {
  * merges.
  */
 const MAX_WAIT_MS = 10;
-const [NONCE_BYTES, TAG_BYTES] = [12, 16];
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
 
 /** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their group. */
 export function createReleaseBatcher(release: ReleaseKeys): OpenBundles {
@@ -61,7 +62,9 @@ export function createReleaseBatcher(release: ReleaseKeys): OpenBundles {
       inFlight = undefined;
       flush();
     });
-    [members, bundleCount, inFlight] = [[], 0, pendingBatch];
+    members = [];
+    bundleCount = 0;
+    inFlight = pendingBatch;
   };
   return (merge, bundles, call) => {
     if (bundleCount + bundles.length > LIMITS.kmsBatchItems) flush();

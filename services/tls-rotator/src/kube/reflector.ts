@@ -167,7 +167,8 @@ async function watchFrom<T>(
     sink.advanceTo(version);
   };
   for (let shortWatches = 0; !stop.aborted && performance.now() < relistAt; ) {
-    const [startMs, previousVersion] = [performance.now(), version];
+    const startMs = performance.now();
+    const previousVersion = version;
     const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAt }, stop);
     if (endReason === 'silent') {
       options.telemetry.watchSilent(options.path);

@@ -122,7 +122,8 @@ test('finds every other file that defines the same pod, except dotfiles', async 
 
 test('annotates only a manifest that is unchanged and in place, and only with a complete text', async () => {
   await using dir = await tempDir('helper');
-  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  const folder = path.join(dir.path, 'manifests');
+  const home = path.join(dir.path, 'colonnade-tls');
   const manifest = path.join(folder, 'kube-apiserver.yaml');
   for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before', { mode: 0o640 });
@@ -141,7 +142,8 @@ test('annotates only a manifest that is unchanged and in place, and only with a 
 
 test('a second rotator that annotates at the same moment cannot empty the manifest', async () => {
   await using dir = await tempDir('helper');
-  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  const folder = path.join(dir.path, 'manifests');
+  const home = path.join(dir.path, 'colonnade-tls');
   const manifest = path.join(folder, 'kube-apiserver.yaml');
   for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before');
@@ -156,7 +158,8 @@ test('a second rotator that annotates at the same moment cannot empty the manife
 
 test('begins no work with a bundle whose transfer was cut off', async () => {
   await using dir = await tempDir('helper');
-  const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
+  const folder = path.join(dir.path, 'manifests');
+  const home = path.join(dir.path, 'colonnade-tls');
   mkdirSync(folder);
   const args = ['begin', path.join(folder, 'kube-apiserver.yaml'), '/none', '-', sha256Hex('bundle')];
   // Only root may change the folder's owner.

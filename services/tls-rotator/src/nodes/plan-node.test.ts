@@ -21,7 +21,8 @@ type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: 
 describe('a CA on a node that Go cannot parse', { skip }, () => {
   let dir: TempDir;
   let source: TlsSource;
-  let [unparsableCa, newerCa] = ['', ''];
+  let unparsableCa = '';
+  let newerCa = '';
   before(async () => {
     dir = await tempDir('plan-node');
     const ca = createTestCa(dir.path, 'newer');
@@ -29,7 +30,8 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
     const verdict = checkSource({ crt, key, ca: ca.cert }, Date.now());
     assert.ok(verdict.ok);
     source = { facts: verdict.facts, data: { 'tls.crt': '', 'tls.key': '' }, caKey: undefined };
-    [unparsableCa, newerCa] = [createTestCa(dir.path, 'odd', '-5').cert, ca.cert];
+    unparsableCa = createTestCa(dir.path, 'odd', '-5').cert;
+    newerCa = ca.cert;
   });
   after(() => dir[Symbol.asyncDispose]());
 

@@ -152,7 +152,8 @@ export function listStatusEvents(before: IngressTlsStatus, after: IngressTlsStat
   const writtenCount = (after.targets?.updated ?? 0) + (after.targets?.created ?? 0);
   if (writtenCount > 0 && findCurrent('SecretsSynced')?.status === 'True')
     addEvent('SecretsSynced', `${writtenCount} Secrets written`, 'tls.secrets_synced');
-  const [previous, current] = [findPrevious('Degraded'), findCurrent('Degraded')];
+  const previous = findPrevious('Degraded');
+  const current = findCurrent('Degraded');
   if (
     current?.status === 'True' &&
     (current.reason !== previous?.reason ||
@@ -198,10 +199,8 @@ function listNewFailures(
 
 /** Whether the resource has been Degraded at any point since it was last Ready. */
 function wasDegraded(before: IngressTlsStatus): boolean {
-  const [degraded, ready] = [
-    createConditionFinder(before)('Degraded'),
-    createConditionFinder(before)('Ready'),
-  ];
+  const degraded = createConditionFinder(before)('Degraded');
+  const ready = createConditionFinder(before)('Ready');
   if (degraded?.status === 'True') return true;
   if (degraded === undefined || ready?.status !== 'False') return false;
   return degraded.lastTransitionTime > ready.lastTransitionTime;

@@ -107,7 +107,8 @@ test('a CA that crashes the API server costs at most two minutes on the simulate
 test('a failed attempt is not repeated, even if the status never recorded it', () => {
   const node = new ModelNode();
   node.faults.add('the new CA crashes it');
-  const [message, downMs] = [roll(node, PLAN), node.downMs];
+  const message = roll(node, PLAN);
+  const downMs = node.downMs;
   assert.deepEqual([roll(node, PLAN), node.downMs], [message, downMs]);
 });
 

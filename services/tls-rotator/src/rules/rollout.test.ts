@@ -9,7 +9,8 @@ const skip = skipWithoutPrograms('openssl');
 
 describe("a node's CA bundle", { skip }, () => {
   let dir: TempDir;
-  let [older, newer] = ['', ''];
+  let older = '';
+  let newer = '';
   before(async () => {
     dir = await tempDir('trust');
     [older, newer] = ['older', 'newer'].map((name) => `${createTestCa(dir.path, name).cert.trim()}\n`) as [

@@ -132,11 +132,9 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
   skip,
 }, async () => {
   await using dir = await tempDir('target-ca');
-  const [first, second, clients] = [
-    createTestCa(dir.path, 'first'),
-    createTestCa(dir.path, 'second'),
-    createTestCa(dir.path, 'clients'),
-  ];
+  const first = createTestCa(dir.path, 'first');
+  const second = createTestCa(dir.path, 'second');
+  const clients = createTestCa(dir.path, 'clients');
   const base64 = (text: string) => Buffer.from(text).toString('base64');
   const cas: Record<string, string> = {
     own: first.cert,

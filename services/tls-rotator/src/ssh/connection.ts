@@ -74,7 +74,8 @@ export function normalizeSshKey(text: string): string {
  */
 function encodeOpenSshKey(key: KeyObject): string {
   const { x = '', d = '' } = key.export({ format: 'jwk' });
-  const [publicBytes, privateBytes] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
+  const publicBytes = Buffer.from(x, 'base64url');
+  const privateBytes = Buffer.from(d, 'base64url');
   const publicKey = encodeFields('ssh-ed25519', publicBytes);
   const check = randomBytes(4);
   const plain = Buffer.concat([

@@ -105,7 +105,10 @@ function matchesHashed(hosts: string, name: string): boolean {
 
 /** Matches a pattern with `*` and `?`. It avoids recursion, so that no pattern can take exponential time. */
 function matchesPattern(pattern: string, text: string): boolean {
-  let [patternIndex, textIndex, starIndex, resumeIndex] = [0, 0, -1, 0];
+  let patternIndex = 0;
+  let textIndex = 0;
+  let starIndex = -1;
+  let resumeIndex = 0;
   while (textIndex < text.length) {
     if (pattern[patternIndex] === '*') {
       starIndex = patternIndex;

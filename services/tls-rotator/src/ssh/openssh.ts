@@ -170,7 +170,8 @@ async function runChild(
   child: ChildProcessWithoutNullStreams,
   { input, timeoutMs, endpoint, onTimeout }: RunOptions,
 ): Promise<SshResult> {
-  const [stdout, stderr] = [createOutputCollector(), createOutputCollector()];
+  const stdout = createOutputCollector();
+  const stderr = createOutputCollector();
   child.stdout.on('data', stdout.append);
   child.stderr.on('data', stderr.append);
   let hasTimedOut = false;

@@ -59,10 +59,8 @@ export async function renderOffline(
     signal,
     note: out.note,
   });
-  const [wholePillars, fields] = [
-    [...compiler.guessedPaths.wholePillars].sort(),
-    [...compiler.guessedPaths.fields].sort(),
-  ];
+  const wholePillars = [...compiler.guessedPaths.wholePillars].sort();
+  const fields = [...compiler.guessedPaths.fields].sort();
   if (wholePillars.length + fields.length > 0)
     out.note(
       "The files don't show the shape of these secrets. If a stand-in doesn't fit, set its path with --secrets:",

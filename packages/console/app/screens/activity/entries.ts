@@ -144,7 +144,8 @@ async function readPillars(
     isPoll ? undefined : readDeleted(name, signal),
     isPoll ? undefined : readEmergencies(signal),
   ]);
-  const [fromMs, toMs] = [Date.parse(body.since), until ? Date.parse(until) : Number.POSITIVE_INFINITY];
+  const fromMs = Date.parse(body.since);
+  const toMs = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
   const matchesFilter = (entry: ActivityEntry) =>
     (!user || entry.user === user) && Date.parse(entry.at) >= fromMs && Date.parse(entry.at) < toMs;
   const items = [
@@ -186,7 +187,8 @@ type PillarWrite = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'up
 
 function fromPillar(pillar: PillarWrite): ActivityEntry {
   const { pid, clock, name, pillarenv, updated_at: at, updated_by: user } = pillar;
-  const [link, place] = [linkTo(['pillars', pid]), describeScope(pillarenv).name];
+  const link = linkTo(['pillars', pid]);
+  const place = describeScope(pillarenv).name;
   return {
     id: `${pid} ${clock}`,
     at,

@@ -104,7 +104,8 @@ function MoveSummary({ from, to }: { from: string[]; to: string[] }) {
       .filter((id) => !theirs.includes(id))
       .map(formatName)
       .join(', ');
-  const [lost, gained] = [formatDifference(from, to), formatDifference(to, from)];
+  const lost = formatDifference(from, to);
+  const gained = formatDifference(to, from);
   return (
     <div role="status">
       {lost && <p class="was">Its minions no longer get the pillars of {lost} through it.</p>}

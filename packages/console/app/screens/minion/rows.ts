@@ -73,9 +73,11 @@ export function buildComparisonRows(
   current: MinionPillars,
   tone: 'past' | 'draft',
 ): KeyRow[] {
-  const [otherRows, currentRows] = [indexRowsByName(other), indexRowsByName(current)];
+  const otherRows = indexRowsByName(other);
+  const currentRows = indexRowsByName(current);
   const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): KeyRow => {
-    const [row, currentRow] = [otherRows.get(name) ?? buildMissingRow(name), currentRows.get(name)];
+    const row = otherRows.get(name) ?? buildMissingRow(name);
+    const currentRow = currentRows.get(name);
     if (currentRow?.shown === undefined)
       return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
     const isPlainAndSame = !row.shown?.is_secret && isSameValue(row.shown?.value, currentRow.shown.value);

@@ -14,7 +14,8 @@ export function comparePillars(
   after: readonly MergedPillar[],
   hasValues: boolean,
 ): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
-  const [oldPillars, newPillars] = [indexDelivered(before), indexDelivered(after)];
+  const oldPillars = indexDelivered(before);
+  const newPillars = indexDelivered(after);
   const sides = [indexByName(before), indexByName(after)] as const;
   const hasOriginChanges =
     before.length !== after.length ||

@@ -36,11 +36,10 @@ export function describeMembershipOrMove({
     return isMove ? `Move ${from} to ${scope} ${name}` : undefined;
   }
   const minion = scope.slice('minion '.length);
-  const [oldIds, newIds] = [toIds(before), toIds(after)];
-  const [left, joined] = [
-    oldIds.filter((id) => !newIds.includes(id)),
-    newIds.filter((id) => !oldIds.includes(id)),
-  ];
+  const oldIds = toIds(before);
+  const newIds = toIds(after);
+  const left = oldIds.filter((id) => !newIds.includes(id));
+  const joined = newIds.filter((id) => !oldIds.includes(id));
   const phrases = [
     ...(op === 'update' ? [] : [op === 'create' ? 'is added' : 'is deleted']),
     ...(left.length > 0 ? [`leaves ${LIST_FORMAT.format(left)}`] : []),

@@ -57,7 +57,8 @@ function HashChain() {
     (signal) => (canRead ? callApi('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
     [],
   );
-  const [brokenCount, intactCount] = [data?.unverified ?? 0, data?.items.length ?? 0];
+  const brokenCount = data?.unverified ?? 0;
+  const intactCount = data?.items.length ?? 0;
   const isVerified = brokenCount === 0 && intactCount > 0;
   return (
     <section class="sheet spaced" aria-label="Hash chain" aria-busy={isStale}>

@@ -19,7 +19,8 @@ const PHASES: Record<string, Status> = {
 export function describeRotation(rotation: TlsReport): Status {
   const findCondition = (conditionType: string) =>
     rotation.conditions.find(({ type }) => type === conditionType);
-  const [ready, degraded] = [findCondition('Ready'), findCondition('Degraded')];
+  const ready = findCondition('Ready');
+  const degraded = findCondition('Degraded');
   if (degraded?.status === 'True') return { tone: 'warning', text: `Needs attention: ${degraded.reason}` };
   if (rotation.paused) return { tone: 'idle', text: 'Paused' };
   if (

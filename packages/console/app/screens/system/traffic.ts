@@ -16,6 +16,7 @@ export function addSample(samples: readonly Sample[], next: Sample): Sample[] {
 /** Returns how much a part's counter has grown across the samples. Nothing is extrapolated. */
 export function computeCounterGrowth(samples: readonly Sample[], name: PartName): number {
   const counts = samples.map(({ parts }) => parts?.find((part) => part.name === name)?.count);
-  const [first, last] = [counts.find((count) => count !== undefined), counts.at(-1)];
+  const first = counts.find((count) => count !== undefined);
+  const last = counts.at(-1);
   return first === undefined || last === undefined ? 0 : Math.max(0, last - first);
 }

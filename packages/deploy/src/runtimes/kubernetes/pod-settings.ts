@@ -57,7 +57,8 @@ function withUser(context: object, user: string): object {
 function withLimits(container: Container, limits: Resources): Container {
   const { name, resources } = container;
   for (const kind of ['cpu', 'memory'] as const) {
-    const [request, limit] = [resources?.requests?.[kind], limits[kind]];
+    const request = resources?.requests?.[kind];
+    const limit = limits[kind];
     if (request && limit && parseQuantity(limit) < parseQuantity(request))
       throw new ColonnadeError(
         'misconfigured',

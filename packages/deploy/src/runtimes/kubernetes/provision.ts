@@ -9,7 +9,8 @@ import { getWorkloadRef } from './workloads.ts';
 
 /** The account of the `backup` pod, which can only scale the services that a backup pauses. */
 export function buildBackupRbac(site: Installation): KubernetesManifest[] {
-  const [apiGroup, name] = ['rbac.authorization.k8s.io', 'backup'];
+  const apiGroup = 'rbac.authorization.k8s.io';
+  const name = 'backup';
   const rules = listWorkloads(site, PAUSED_SERVICES).map((part) => ({
     apiGroups: ['apps'],
     resources: [getWorkloadRef(part).replace(part, 'scale')],
@@ -36,7 +37,8 @@ export function buildProvisionManifests(site: Installation): KubernetesManifest[
     'app.kubernetes.io/component': PROVISIONER_NAME,
   };
   const annotations = { 'colonnade/files': buildOperatorSecretData(site).digest };
-  const [selector, ports] = [{ matchLabels: labels }, [{ port: PROVISION_PORT }]];
+  const selector = { matchLabels: labels };
+  const ports = [{ port: PROVISION_PORT }];
   return [
     buildManifest('apps/v1', 'Deployment', PROVISIONER_NAME, {
       spec: { selector, template: buildPodTemplate(site, { labels, annotations }, buildProvisionPod(site)) },

@@ -16,7 +16,8 @@ export const recordServerLayout = (site: Installation): void =>
 /** @throws ColonnadeError `misconfigured` if `size` has changed, or `mongodb` was added or removed */
 export function requireSameServerLayout(site: Installation): void {
   const { secrets, config } = site;
-  const [layoutFile, desired] = [getLayoutFileName(site), describeServerLayout(site)];
+  const layoutFile = getLayoutFileName(site);
+  const desired = describeServerLayout(site);
   // Releases up to 0.5.0 had one size, and kept no record.
   const hasMembers = secrets.has(`mongodb-mongodb-1.mongodb.${config.kubernetes}.svc.key`);
   const current = secrets.find(layoutFile) ?? (hasMembers ? 'standard' : desired);

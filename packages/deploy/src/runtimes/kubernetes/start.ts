@@ -43,7 +43,8 @@ fi`;
  * core dumps, because they would hold decrypted secrets and a pod has no field for that limit.
  */
 export function buildStartScript(site: Installation, part: Part): string {
-  const [dir, state] = [getConfigDir(part), getStateDir(site, part)];
+  const dir = getConfigDir(part);
+  const state = getStateDir(site, part);
   const upgradeWaitProgram = buildUpgradeWaitProgram(`http://${PROVISIONER_NAME}:${PROVISION_PORT}`, part);
   return [
     // Process 1 ignores signals that it has no handler for.

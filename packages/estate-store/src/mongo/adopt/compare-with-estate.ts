@@ -85,7 +85,8 @@ function recordMissingTargets(
 
 /** Detects a record whose pid or key was already seen. Such duplicates can exist until the unique index is created. */
 function createDuplicateDetector(): (record: PillarRecord) => boolean {
-  const [pids, keys] = [new Set<string>(), new Set<string>()];
+  const pids = new Set<string>();
+  const keys = new Set<string>();
   return ({ pid, tgtType, tgtId, name, pillarenv }) => {
     const key = shortHash(JSON.stringify([tgtType, tgtId, name, pillarenv]));
     if (pids.has(pid) || keys.has(key)) return true;
@@ -118,7 +119,8 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
  * interrupted adoption stored the same document, and `taken` otherwise.
  */
 async function findCollisions(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
-  const [taken, adopted] = [new Set<PillarRecord>(), new Set<PillarRecord>()];
+  const taken = new Set<PillarRecord>();
+  const adopted = new Set<PillarRecord>();
   const filter = { pid: { $in: records.map(({ pid }) => pid) } };
   const versions = await tables.versions.find(filter, { projection: { pid: 1 } }).toArray();
   const pids = new Set(versions.map(({ pid }) => pid));

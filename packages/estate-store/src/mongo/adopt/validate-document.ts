@@ -179,7 +179,9 @@ function checkValue(value: Value | undefined, isSecret: boolean): AdoptionProble
   return toCanonicalBytes(value).length <= LIMITS.valueBytes ? [] : ['value_size'];
 }
 
-const [NONCE_BYTES, TAG_BYTES, WRAPPED_BYTES] = [12, 16, 48];
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+const WRAPPED_BYTES = 48;
 
 /** Applies the same checks as crypto-kms, because a value that it rejects would fail every merge of its scope. */
 function checkSealedValue(value: Value): AdoptionProblem[] {

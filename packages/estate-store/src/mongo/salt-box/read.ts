@@ -145,7 +145,8 @@ async function findUnknownField(db: Db, query: Document): Promise<string | undef
 async function readTasks(db: Db): Promise<SaltBoxTask[]> {
   const latestStatuses = new Map<string, { status: string; atMs: number }>();
   for await (const { task_id, type, created } of find(db, 'task_statuses', ['task_id', 'type', 'created'])) {
-    const [id, atMs] = [toText(task_id), toEpochMs(created)];
+    const id = toText(task_id);
+    const atMs = toEpochMs(created);
     if (atMs >= (latestStatuses.get(id)?.atMs ?? 0)) latestStatuses.set(id, { status: toText(type), atMs });
   }
   const documents = await find(db, 'tasks', ['task_template_id']).toArray();

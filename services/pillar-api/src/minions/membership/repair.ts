@@ -63,7 +63,8 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
 /** Compares ticks, because a rule may have been changed and changed back. */
 function findChangedRules(before: Collections, after: Collections): CollectionRecordsById {
   if (before === after) return new Map();
-  const [earlier, later] = [indexCollections(before).collections, indexCollections(after).collections];
+  const earlier = indexCollections(before).collections;
+  const later = indexCollections(after).collections;
   const withRules = [...before, ...after].filter(({ rule }) => rule !== undefined);
   const changed = withRules.filter(({ id }) => earlier.get(id)?.tick !== later.get(id)?.tick);
   return new Map(changed.map(({ id }) => [id, later.get(id)]));

@@ -14,7 +14,9 @@ export async function handleMasterStatus(
   status: MasterStatus,
   clock: Clock,
 ): Promise<StatusReply> {
-  const [{ master, summary, keys: page }, { incarnation }, nowMs] = [status, clock, Date.now()];
+  const { master, summary, keys: page } = status;
+  const { incarnation } = clock;
+  const nowMs = Date.now();
   const cutoffId =
     page &&
     (await store.findNthMinion(master, { above: page.after, below: page.up_to }, MAX_COMPARED_MINIONS));

@@ -67,7 +67,8 @@ export async function addMinionStatus(
 /** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
 function getMasterActivity(report: ReportRow | undefined, silenceS: number) {
   if (report === undefined) return undefined;
-  const [nowMs, lastContactMs] = [Date.now(), getLastContactMs(report)];
+  const nowMs = Date.now();
+  const lastContactMs = getLastContactMs(report);
   const hasStopped = findSilentSinceMs(report, nowMs) !== undefined;
   const isIdle = silenceS > 0 && nowMs - lastContactMs > 1000 * silenceS;
   return {

@@ -70,10 +70,8 @@ test('a new check refuses and warns at every door, also in a stored proposal', a
       REFUSAL,
       entryPoint,
     );
-    const [unwise, warnings] = [
-      create(entryPoint, `unwise-${entryPoint}`),
-      [`unwise-${entryPoint} is a bad name`],
-    ];
+    const unwise = create(entryPoint, `unwise-${entryPoint}`);
+    const warnings = [`unwise-${entryPoint} is a bad name`];
     const proposed = await estate.preview({ ...unwise, proposal: {}, showsEffects: true });
     assert.deepEqual(
       proposed.warnings.map(({ detail }) => detail),

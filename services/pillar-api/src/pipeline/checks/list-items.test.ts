@@ -18,7 +18,8 @@ test('an item with a secret is unpaired if it takes on the plain fields of anoth
 });
 
 test('a long list can be edited throughout, but edited items stay unpaired once the budget runs out', () => {
-  const [before, after] = [filesWith('0600', 200), filesWith('0640', 200)];
+  const before = filesWith('0600', 200);
+  const after = filesWith('0640', 200);
   assert.deepEqual(pairListItems(before, after, createComparisonBudget()), [...before.keys()]);
   const budget = { left: 10_000 };
   const paired = pairListItems(before, after, budget);
@@ -28,7 +29,8 @@ test('a long list can be edited throughout, but edited items stay unpaired once 
 });
 
 test('an item that keeps its label and its secret is found wherever it is', () => {
-  const [a, b] = [{ '!sealed': 'a' }, { '!sealed': 'b' }];
+  const a = { '!sealed': 'a' };
+  const b = { '!sealed': 'b' };
   const shapes: ((userName: string, shell: string, pw: Value) => Value)[] = [
     (name, shell, pw) => ({ shell, name, pw }),
     (login, shell, pw) => ({ uid_min: 'same', login, shell, pw }),

@@ -94,7 +94,8 @@ async function authorizeFieldMoves(
     ]);
   let fields = markers.flatMap((field) => [...collectIds(field.marker)].map((id) => ({ ...field, id })));
   for (let version = last; version !== undefined && fields.length > 0; ) {
-    const [versionIds, findEarlier] = [collectIds(getOutlineValue(version)), createMatcher(version, after)];
+    const versionIds = collectIds(getOutlineValue(version));
+    const findEarlier = createMatcher(version, after);
     const isElsewhere = pillarAad(version) !== pillarAad(after);
     const moved = fields.filter(
       (field) => versionIds.has(field.id) && (isElsewhere || !collectIds(findEarlier(field)).has(field.id)),
@@ -131,7 +132,8 @@ export function matchOutlines(earlier: Value | undefined, later: Value) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const budget = createComparisonBudget();
   return ({ path }: FoundMarker): Value | undefined => {
-    let [previous, current] = [earlier, later];
+    let previous = earlier;
+    let current = later;
     for (const step of path) {
       if (Array.isArray(previous) && Array.isArray(current)) {
         if (!pairings.has(current)) pairings.set(current, pairListItems(previous, current, budget));

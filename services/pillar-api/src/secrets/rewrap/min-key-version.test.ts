@@ -75,7 +75,8 @@ describe('barring key versions in the store and the KMS', () => {
   });
 
   test('handles one request at a time, so that a refused request cannot undo another', async () => {
-    const [kmsCalled, kmsReply] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const kmsCalled = Promise.withResolvers<void>();
+    const kmsReply = Promise.withResolvers<void>();
     const first = setMinKeyVersion(store, readKey, 3, async () => {
       kmsCalled.resolve();
       await kmsReply.promise;

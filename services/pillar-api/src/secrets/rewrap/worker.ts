@@ -88,7 +88,8 @@ export function createRewrapWorker(settings: RewrapSettings, deps: Deps): Rewrap
         'not_found',
         `the key ${name} is used only for signing: there is nothing to rewrap`,
       );
-    const [kid, pending] = [getActiveKid(key) ?? '', findPendingVersion(key, Date.now())];
+    const kid = getActiveKid(key) ?? '';
+    const pending = findPendingVersion(key, Date.now());
     const usageByKid = await store.countKeyUse();
     const left =
       countValuesToRewrap(key, usageByKid) + (pending === undefined ? 0 : (usageByKid.get(kid) ?? 0));

@@ -5,7 +5,8 @@ import { checkExtensions } from './extensions.ts';
 import { checkName } from './names.ts';
 import { checkPublicKey, readAlgorithm } from './public-key.ts';
 
-const [UTC_TIME, GENERALIZED_TIME] = [0x17, 0x18];
+const UTC_TIME = 0x17;
+const GENERALIZED_TIME = 0x18;
 const TIME_PATTERN = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(?:Z|[+-](?!0000)(?:[01]\d|2[0-4])[0-5]\d)$/u;
 
 /**

@@ -4,7 +4,10 @@ import { assertParsable, type DerReader, primitiveTag, TAG } from './der.ts';
 
 type Rules = Readonly<Record<number, (value: DerReader) => boolean>>;
 
-const [EMAIL, DNS, URI, IP] = [primitiveTag(1), primitiveTag(2), primitiveTag(6), primitiveTag(7)];
+const EMAIL = primitiveTag(1);
+const DNS = primitiveTag(2);
+const URI = primitiveTag(6);
+const IP = primitiveTag(7);
 
 const isAscii = ({ text }: DerReader) => /^\p{ASCII}*$/u.test(text);
 
