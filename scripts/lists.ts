@@ -10,9 +10,27 @@ const HEADER = '// Written by `npm run generate`.';
 
 /** The order in which documents list operations and tests run their examples. Any others come after these. */
 const FIRST_OPERATIONS = [
-  ...['PILLAR', 'HISTORY', 'SEARCH', 'BULK', 'REVEAL', 'COLLECTION', 'MASTER', 'SERVICE', 'SUBSCRIPTION'],
-  ...['IDENTITY', 'SHARED_FILE', 'TEMPLATE', 'TASK', 'MINION', 'INVENTORY', 'TOKEN', 'KEY', 'SELF'],
-  ...['EXPLAIN', 'OVERVIEW', 'HOOK'],
+  'PILLAR',
+  'HISTORY',
+  'SEARCH',
+  'BULK',
+  'REVEAL',
+  'COLLECTION',
+  'MASTER',
+  'SERVICE',
+  'SUBSCRIPTION',
+  'IDENTITY',
+  'SHARED_FILE',
+  'TEMPLATE',
+  'TASK',
+  'MINION',
+  'INVENTORY',
+  'TOKEN',
+  'KEY',
+  'SELF',
+  'EXPLAIN',
+  'OVERVIEW',
+  'HOOK',
 ].map((kind) => `${kind}_OPERATIONS`);
 
 /** Each writer receives the folder of its list. Operations come first, because routes and commands import them. */

@@ -32,13 +32,19 @@ export function renderMarkdown(results: BenchResults): string {
   const baselines = [...new Set(allRows.flatMap(({ floorIs }) => (floorIs === undefined ? [] : [floorIs])))];
   const formatFootnote = (floorIs: string) => ` [${baselines.indexOf(floorIs) + 1}]`;
   return [
-    ...[`Measured on: ${formatMachine(results.machine)}.`, ''],
+    `Measured on: ${formatMachine(results.machine)}.`,
+    '',
     ...formatTable(
       HEADER,
       allRows.map((row) => formatCells(row, formatFootnote)),
     ),
-    ...['', '**Baselines**', '', ...baselines.map((text, index) => `${index + 1}. ${text}`)],
-    ...['', '**Notes**', ...formatNotes(allRows)],
+    '',
+    '**Baselines**',
+    '',
+    ...baselines.map((text, index) => `${index + 1}. ${text}`),
+    '',
+    '**Notes**',
+    ...formatNotes(allRows),
   ].join('\n');
 }
 

@@ -78,8 +78,12 @@ const SUBJECTS = new Set([
     `$JS.API.DIRECT.GET.INBOX_${name}`,
     `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.INBOX_${name}.${name}`,
   ]),
-  ...['$JS.API.STREAM.NAMES', '$SYS.REQ.SERVER.PING', '$SYS.REQ.SERVER.x.RELOAD', 'anything.else'],
-  ...[eventSubject('pillar.created'), serviceEventSubject('shop', 'order.placed')],
+  '$JS.API.STREAM.NAMES',
+  '$SYS.REQ.SERVER.PING',
+  '$SYS.REQ.SERVER.x.RELOAD',
+  'anything.else',
+  eventSubject('pillar.created'),
+  serviceEventSubject('shop', 'order.placed'),
   ...ENDPOINTS.map(({ subject }) => subject),
 ]);
 

@@ -41,9 +41,20 @@ type Access = {
 };
 
 const EVENTS = [
-  ...['generation.finished', 'generation.other'],
-  ...['pillar.created', 'task.state_changed', 'estate.imported', 'pillar.other', 'estate.other'],
-  ...['tls.node_rotated', 'tls.other', 'key.rotated', 'key.other', 'audit.alert', 'audit.other', 'other'],
+  'generation.finished',
+  'generation.other',
+  'pillar.created',
+  'task.state_changed',
+  'estate.imported',
+  'pillar.other',
+  'estate.other',
+  'tls.node_rotated',
+  'tls.other',
+  'key.rotated',
+  'key.other',
+  'audit.alert',
+  'audit.other',
+  'other',
 ];
 
 const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
@@ -106,10 +117,15 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     ],
     events: ['generation.finished'],
     streams: [
-      ...['read EVENTS as hook-runner', 'let EVENTS go', 'see EVENTS'],
-      ...['read events of services as hook-runner', 'see EVENTS_EXTERNAL'],
-      ...['see HOOK_HISTORY', 'read the history of hooks'],
-      ...['read EVENTS for generations', 'let EVENTS go for generations'],
+      'read EVENTS as hook-runner',
+      'let EVENTS go',
+      'see EVENTS',
+      'read events of services as hook-runner',
+      'see EVENTS_EXTERNAL',
+      'see HOOK_HISTORY',
+      'read the history of hooks',
+      'read EVENTS for generations',
+      'let EVENTS go for generations',
     ],
   },
   operator: {

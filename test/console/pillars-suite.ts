@@ -198,8 +198,12 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       assert.equal(await page.locator('.field').count(), 0);
       await site.click();
       assert.deepEqual(await page.locator('.field > :not(button)').allInnerTexts(), [
-        ...['listen', '8443', 'www-1'],
-        ...['root', '/srv/new', 'sites'],
+        'listen',
+        '8443',
+        'www-1',
+        'root',
+        '/srv/new',
+        'sites',
       ]);
       assert.equal(await copy('Copy site9:root'), '/srv/new');
       await tab.button('Show more of the 40').click();

@@ -114,8 +114,10 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       proposal = page.url().split('#/')[1] ?? '';
       assert.equal(await page.textContent('h1'), `Proposals / ${MARKUP}`);
       assert.deepEqual(await page.locator('.diff > *').allTextContents(), [
-        ...['old', '<b>new</b>'],
-        ...['old', '<b>new</b>'],
+        'old',
+        '<b>new</b>',
+        'old',
+        '<b>new</b>',
       ]);
       assert.deepEqual(await listDecisions(), ['Withdraw']);
     });
@@ -212,8 +214,13 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await tab.goTo('proposals');
       await tab.row('Clocks drift').waitFor();
       assert.deepEqual(await tab.page.locator('.offer b').allTextContents(), [
-        ...['Clocks drift', 'timer', 'clock', 'Back again'],
-        ...['Both', 'Both', MARKUP],
+        'Clocks drift',
+        'timer',
+        'clock',
+        'Back again',
+        'Both',
+        'Both',
+        MARKUP,
       ]);
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.page.getByLabel('Filter proposals').fill('dns');

@@ -24,25 +24,24 @@ export async function startOutsideMongodb(address: string) {
   await writeFile(resolvePath('server.pem'), [await readFile(certFile), await readFile(keyFile)]);
   await writeFile(resolvePath('member.key'), MEMBER_KEY, { mode: 0o600 });
   const args = [
-    ...[
-      '--dbpath',
-      dir,
-      '--bind_ip',
-      address,
-      '--replSet',
-      'company',
-      '--keyFile',
-      resolvePath('member.key'),
-    ],
-    ...[
-      '--tlsMode',
-      'requireTLS',
-      '--tlsCertificateKeyFile',
-      resolvePath('server.pem'),
-      '--tlsCAFile',
-      ca.certFile,
-    ],
-    ...['--tlsAllowConnectionsWithoutCertificates', '--nounixsocket', '--wiredTigerCacheSizeGB', '0.25'],
+    '--dbpath',
+    dir,
+    '--bind_ip',
+    address,
+    '--replSet',
+    'company',
+    '--keyFile',
+    resolvePath('member.key'),
+    '--tlsMode',
+    'requireTLS',
+    '--tlsCertificateKeyFile',
+    resolvePath('server.pem'),
+    '--tlsCAFile',
+    ca.certFile,
+    '--tlsAllowConnectionsWithoutCertificates',
+    '--nounixsocket',
+    '--wiredTigerCacheSizeGB',
+    '0.25',
   ];
   const server = await startChild({ command: await findMongod(), args, logFile: resolvePath('mongod.log') });
   setup.defer(async () => {

@@ -28,7 +28,8 @@ const ESTATE = [
   { kind: 'template', id: 'deploy', name: 'Deploy', schema: SCHEMA },
   { kind: 'service', id: 'shop', types: [{ type: 'order.placed' }] },
   ...['billing', 'cmdb'].map((id) => ({ kind: 'service', id, types: [] })),
-  ...[buildRootPillar('motd', 'one'), buildShopPillar('vhosts', false)],
+  buildRootPillar('motd', 'one'),
+  buildShopPillar('vhosts', false),
   ...['db_password', 'tls_key', 'db'].map((name) => buildShopPillar(name, true)),
 ];
 

@@ -23,8 +23,16 @@ const RULES = [
 ];
 const COLLECTIONS = [...RULES.keys(), 7, 8].map((i) => `c${i}`);
 const EDGE_CASE_VALUES: readonly Value[] = [
-  ...['{{ 7 * 7 }}', '{% if %}', 'two\nlines\n', 'yes', '0644', 1, 1n, null],
-  ...[createMarker('!binary', '/wA='), createMarker('!int', '18446744073709551615')],
+  '{{ 7 * 7 }}',
+  '{% if %}',
+  'two\nlines\n',
+  'yes',
+  '0644',
+  1,
+  1n,
+  null,
+  createMarker('!binary', '/wA='),
+  createMarker('!int', '18446744073709551615'),
 ];
 const REFERENCES = [
   createMarker('!ref', 'site'),

@@ -131,7 +131,9 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   test('values that pillar-api or JSON rejects need --leave-out, and a query that cannot run is reported', async () => {
     const data = { $outline: '{}', $order: '1', '!!x': 1 };
     const { db, from } = await createDatabase(
-      ...[rootPillar('fits', data), rootPillar('date', [new Date()]), rootPillar('nan', Number.NaN)],
+      rootPillar('fits', data),
+      rootPillar('date', [new Date()]),
+      rootPillar('nan', Number.NaN),
       rootPillar('large', 'x'.repeat(300_000)),
     );
     const pillar = { properties: { n: { minimum: 1, exclusiveMinimum: true } } };

@@ -247,20 +247,20 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     assert.match(await fetchStored('/masters/m1/minions'), /"items":\[\]/u);
     assert.equal(code, 0, text);
     assert.deepEqual(Object.keys(collections), [
-      ...[
-        'm1.00-merge',
-        'm1.00-stop.postgres.included',
-        'm1.sls.01-users',
-        'm1.sls.01-users.os_family-debian',
-      ],
-      ...[
-        'm1.sls.01-users.os_family-not-debian',
-        'm1.sls.02-openssh',
-        'm1.sls.03-firewalld',
-        'm1.sls.04-nginx',
-      ],
-      ...['m1.sls.05-dmz', 'm1.sls.06-postgres.direct', 'm1.sls.07-postgres.imported'],
-      ...['m1.sls.08-postgres.late', 'm1.sls.09-postgres.server', 'm1.sls.postgres.included'],
+      'm1.00-merge',
+      'm1.00-stop.postgres.included',
+      'm1.sls.01-users',
+      'm1.sls.01-users.os_family-debian',
+      'm1.sls.01-users.os_family-not-debian',
+      'm1.sls.02-openssh',
+      'm1.sls.03-firewalld',
+      'm1.sls.04-nginx',
+      'm1.sls.05-dmz',
+      'm1.sls.06-postgres.direct',
+      'm1.sls.07-postgres.imported',
+      'm1.sls.08-postgres.late',
+      'm1.sls.09-postgres.server',
+      'm1.sls.postgres.included',
     ]);
     assert.deepEqual(Object.keys(secrets).sort(), [
       'direct',

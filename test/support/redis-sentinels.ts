@@ -86,7 +86,10 @@ async function startSentinel(binary: string, dir: string, primary: RedisServer):
   const file = path.join(dir, 'sentinel.conf');
   const logFile = path.join(dir, 'sentinel.log');
   const lines = [
-    ...[`port ${port}`, `bind ${HOST}`, `dir ${dir}`, `requirepass ${primary.adminPassword}`],
+    `port ${port}`,
+    `bind ${HOST}`,
+    `dir ${dir}`,
+    `requirepass ${primary.adminPassword}`,
     `sentinel monitor ${NAME} ${HOST} ${primary.port} 2`,
     `sentinel auth-user ${NAME} ${primary.adminUser}`,
     `sentinel auth-pass ${NAME} ${primary.adminPassword}`,

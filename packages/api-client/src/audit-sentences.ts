@@ -34,9 +34,29 @@ const IRREGULAR_PAST_TENSES = new Map(
 );
 /** Path segments that name an action on the object. */
 const ACTION_SEGMENTS = new Set([
-  ...['acknowledge', 'apply', 'approve', 'close', 'destroy', 'erase', 'export', 'finish', 'import', 'move'],
-  ...['plan', 'pull', 'purge', 'rename', 'replace', 'restore', 'reveal', 'rewrap', 'rotate', 'run', 'seal'],
-  ...['search', 'unseal'],
+  'acknowledge',
+  'apply',
+  'approve',
+  'close',
+  'destroy',
+  'erase',
+  'export',
+  'finish',
+  'import',
+  'move',
+  'plan',
+  'pull',
+  'purge',
+  'rename',
+  'replace',
+  'restore',
+  'reveal',
+  'rewrap',
+  'rotate',
+  'run',
+  'seal',
+  'search',
+  'unseal',
 ]);
 /** Readable names for resources and subresources whose API names are not everyday words. */
 const NOUNS = new Map(

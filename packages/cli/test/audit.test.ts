@@ -156,7 +156,14 @@ describe('colonnade audit with rotated and compressed files', () => {
 
   test('refuses a --since that is later than --until', async () => {
     const { code, stderr } = await cli.pipe([
-      ...['audit', 'find', '--log', log, '--since', '1m', '--until', '5m'],
+      'audit',
+      'find',
+      '--log',
+      log,
+      '--since',
+      '1m',
+      '--until',
+      '5m',
     ]);
     assert.deepEqual([code, stderr.includes('--since must not be later')], [2, true], stderr);
   });

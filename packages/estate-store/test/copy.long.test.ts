@@ -16,21 +16,17 @@ import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 
 const VALUES = [
-  ...[
-    '1',
-    '1.0',
-    '-0.0',
-    '9223372036854775807',
-    '"\\u0000ё🦊"',
-    '[[],{"a":[null,true]}]',
-    '{"$enc":{"v":1}}',
-  ],
-  ...[
-    '{"__proto__":1,"$set":2.0,"a.b":3}',
-    '{"a\\u0000":1}',
-    '{"$ref":"a.b","$id":1}',
-    '1.7976931348623157e+308',
-  ],
+  '1',
+  '1.0',
+  '-0.0',
+  '9223372036854775807',
+  '"\\u0000ё🦊"',
+  '[[],{"a":[null,true]}]',
+  '{"$enc":{"v":1}}',
+  '{"__proto__":1,"$set":2.0,"a.b":3}',
+  '{"a\\u0000":1}',
+  '{"$ref":"a.b","$id":1}',
+  '1.7976931348623157e+308',
 ];
 const FULL_PAGE = { after: undefined, limit: 500 };
 

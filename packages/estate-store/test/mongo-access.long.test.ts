@@ -63,15 +63,13 @@ const openssl = (...args: readonly string[]) => promisify(execFile)('openssl', a
 async function createCertificates(dir: string) {
   const toPath = (name: string) => path.join(dir, name);
   const key = (name: string) => [
-    ...[
-      '-newkey',
-      'ec',
-      '-pkeyopt',
-      'ec_paramgen_curve:prime256v1',
-      '-nodes',
-      '-keyout',
-      toPath(`${name}.key`),
-    ],
+    '-newkey',
+    'ec',
+    '-pkeyopt',
+    'ec_paramgen_curve:prime256v1',
+    '-nodes',
+    '-keyout',
+    toPath(`${name}.key`),
   ];
   for (const name of ['ca', 'other']) {
     const subject = ['-subj', `/CN=${name}`, '-days', '2', '-out', toPath(`${name}.pem`)];

@@ -56,7 +56,9 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     await store.write({
       ...header,
       mutations: [
-        ...[putMaster('m1'), putCollection('web'), putCollection('ruled')],
+        putMaster('m1'),
+        putCollection('web'),
+        putCollection('ruled'),
         { ...put('old', []), byRule: ['ruled'] },
         {
           kind: 'inventory.put',

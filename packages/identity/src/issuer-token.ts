@@ -5,8 +5,17 @@ import { isCompactToken } from './signed-token.ts';
 
 /** Only asymmetric algorithms: an unsigned token, or one signed with a shared secret, doesn't prove who issued it. */
 export const OIDC_ALGORITHMS = [
-  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
-  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
+  'RS256',
+  'RS384',
+  'RS512',
+  'PS256',
+  'PS384',
+  'PS512',
+  'ES256',
+  'ES384',
+  'ES512',
+  'EdDSA',
+  'Ed25519',
 ] as const;
 
 /** The allowed clock skew between two hosts. */

@@ -152,8 +152,16 @@ test('forbids the scopes of other minions, tasks and other trees', () => {
   ];
   for (const env of allowed) assert.equal(checkRequest(forest, env).forbidden, undefined, env);
   const refused = [
-    ...['minion_id:db-1;master:m1', OWN_SCOPE, 'task:t1', 'task_tpl:t1;user:ann', 'staging'],
-    ...['collection:db;user:ann', 'collection:web;user:bob', 'collection:zz', 'base,', 'base, prod'],
+    'minion_id:db-1;master:m1',
+    OWN_SCOPE,
+    'task:t1',
+    'task_tpl:t1;user:ann',
+    'staging',
+    'collection:db;user:ann',
+    'collection:web;user:bob',
+    'collection:zz',
+    'base,',
+    'base, prod',
   ];
   for (const env of refused) assert.notEqual(checkRequest(forest, env).forbidden, undefined, env);
 });

@@ -72,7 +72,15 @@ for (const [label, [before, after]] of Object.entries(EDITS))
   test(label, () => assert.equal(editOutlineYaml(before, read(after)), after));
 
 const scalar = fc.constantFrom<Value>(
-  ...[null, 1n, 2n, true, 'x', '- y', '', 'one\n\n- two\n', 'a: b\n#c'],
+  null,
+  1n,
+  2n,
+  true,
+  'x',
+  '- y',
+  '',
+  'one\n\n- two\n',
+  'a: b\n#c',
   toOrderedObject([['!secret', null]]),
   toOrderedObject([['!ref', 'a:b']]),
   toOrderedObject([['!generate', toOrderedObject([['type', 'password']])]]),

@@ -85,8 +85,16 @@ test("two replicas publish each event in a version's lifecycle exactly once", as
   await rotate();
   await waitForEvent('activated 3');
   assert.deepEqual(await readSummaries(), [
-    ...['rotated 2', 'retired 1', 'activated 2', 'barred 2', 'destroyed 1', 'undestroyed 1', 'unbarred 1'],
-    ...['rotated 3', 'retired 2', 'activated 3'],
+    'rotated 2',
+    'retired 1',
+    'activated 2',
+    'barred 2',
+    'destroyed 1',
+    'undestroyed 1',
+    'unbarred 1',
+    'rotated 3',
+    'retired 2',
+    'activated 3',
   ]);
   for (const { subject, event } of await readStoredEvents()) {
     assert.equal(subject, getExpectedEventSubject(event));

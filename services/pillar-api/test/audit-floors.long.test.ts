@@ -51,7 +51,10 @@ describe('with a policy that records nothing', () => {
     const records = (await readAuditRecords(world.bus)).filter(({ auditID }) => auditID === id);
     assert.deepEqual(
       records.map(({ stage, level, user, annotations }) => [
-        ...[stage, level, user.username, annotations?.['colonnade/floor']],
+        stage,
+        level,
+        user.username,
+        annotations?.['colonnade/floor'],
       ]),
       [
         ['RequestReceived', 'Metadata', 'bootstrap-admin', 'true'],

@@ -28,8 +28,14 @@ const READS_WITH_BODY = [
 const INBOX_ROUTES = ['POST /events/next', 'POST /events/ack'];
 /** Reads that expose a secret, a credential, the holders of credentials, or the whole estate. */
 const READS_WITH_FLOOR = [
-  ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /estate-files', 'GET /audit', 'GET /exposure'],
-  ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
+  'GET /tokens',
+  'GET /revocations',
+  'GET /export',
+  'GET /estate-files',
+  'GET /audit',
+  'GET /exposure',
+  'GET /identity/pillars',
+  'GET /identity/minions/:id/pillars',
 ];
 
 test('every route that changes something has a minimum audit level', () => {

@@ -110,9 +110,11 @@ export const buildStep = (role: Role, kind: ChangeStep['kind'], name: PillarName
 /** Four ways to put a password into a banner. Every run tries them, regardless of the seed. */
 const BANNER_LEAK_STEPS = [
   buildStep('editor', 'copy', 'files'),
-  ...[buildStep('admin', 'write', 'banner'), buildStep('editor', 'undo', 'banner')],
+  buildStep('admin', 'write', 'banner'),
+  buildStep('editor', 'undo', 'banner'),
   buildStep('narrow', 'write', 'app_motd', 3),
-  ...[buildStep('admin', 'rename', 'issue'), buildStep('editor', 'restoreScope', 'issue', 1)],
+  buildStep('admin', 'rename', 'issue'),
+  buildStep('editor', 'restoreScope', 'issue', 1),
 ];
 
 /** Steps that every run includes: each kind of change as a proposal, and changes that must not run hooks. */

@@ -10,8 +10,15 @@ const PINS = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5
 const OUR_MODULES = path.join(import.meta.dirname, '../../../node_modules');
 const TYPE_CHECK = [
   path.join(OUR_MODULES, 'typescript/bin/tsc'),
-  ...['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext'],
-  ...['--types', 'node', '--typeRoots', path.join(OUR_MODULES, '@types')],
+  '--noEmit',
+  '--strict',
+  '--skipLibCheck',
+  '--module',
+  'nodenext',
+  '--types',
+  'node',
+  '--typeRoots',
+  path.join(OUR_MODULES, '@types'),
 ];
 
 test('a generated TypeScript client creates a pillar, and publishes and receives events', {

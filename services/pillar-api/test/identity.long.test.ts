@@ -238,8 +238,13 @@ describe('workload identities', () => {
       .setProtectedHeader({ alg: 'EdDSA', kid, typ })
       .sign(keyPair.privateKey);
     const invalidTokens = [
-      ...[`${text({ alg: 'none', typ, kid })}.${payload}.`, hmac, forged],
-      ...[token.slice(0, -2), `${token}${token}`, `${token}.${signature}`, `${header}.${payload}`],
+      `${text({ alg: 'none', typ, kid })}.${payload}.`,
+      hmac,
+      forged,
+      token.slice(0, -2),
+      `${token}${token}`,
+      `${token}.${signature}`,
+      `${header}.${payload}`,
       `${header}.${text({ ...claims, colonnade: { ...(claims.colonnade as object), owner: 'bob' } })}.${signature}`,
       `${text({ alg: 'ES256', typ, kid })}.${payload}.${signature}`,
     ];

@@ -18,9 +18,17 @@ const PROTECTION = { collection: null, approvers: ['lead'] };
  * that they are held instead.
  */
 const TESTED_ELSEWHERE = [
-  ...['POST /scopes/restore', 'POST /import', 'POST /estate-files/apply', 'POST /authorities/:name/rotate'],
-  ...['PATCH /collections/:id', 'PUT /masters/:id', 'PUT /protections/:id', 'DELETE /protections/:id'],
-  ...['POST /repositories', 'PUT /repositories/:id', 'DELETE /repositories/:id'],
+  'POST /scopes/restore',
+  'POST /import',
+  'POST /estate-files/apply',
+  'POST /authorities/:name/rotate',
+  'PATCH /collections/:id',
+  'PUT /masters/:id',
+  'PUT /protections/:id',
+  'DELETE /protections/:id',
+  'POST /repositories',
+  'PUT /repositories/:id',
+  'DELETE /repositories/:id',
 ];
 
 type Row = Record<string, unknown>;

@@ -117,7 +117,11 @@ describe('the minions a pillar reaches', () => {
     const { pillars } = await send('GET', `/tasks/${task.id}`, undefined);
     const [{ pid } = { pid: '' }] = pillars as { pid: string }[];
     const expected = [
-      ...['m1/db-1', 'm1/web-1 via web', 'm1/web-2 via shop', 'm1/\u{ff5e} via web', 'm1/\u{1f600}'],
+      'm1/db-1',
+      'm1/web-1 via web',
+      'm1/web-2 via shop',
+      'm1/\u{ff5e} via web',
+      'm1/\u{1f600}',
       'm2/web-1 via us',
     ];
     for (const limit of [1, 2, 4, 500]) assert.deepEqual(await fetchReach(pid, limit), expected);

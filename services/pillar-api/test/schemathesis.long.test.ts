@@ -32,9 +32,14 @@ const TEST_OPTIONS = { timeout: 900_000 };
  * created), and `allow_header_conformance` (`/pillars/list` also matches `/pillars/{pid}`, and accepts its methods).
  */
 const CHECKS = [
-  ...['not_a_server_error', 'status_code_conformance', 'content_type_conformance'],
-  ...['response_headers_conformance', 'response_schema_conformance', 'negative_data_rejection'],
-  ...['unsupported_method', 'ignored_auth'],
+  'not_a_server_error',
+  'status_code_conformance',
+  'content_type_conformance',
+  'response_headers_conformance',
+  'response_schema_conformance',
+  'negative_data_rejection',
+  'unsupported_method',
+  'ignored_auth',
 ];
 /** The default list lacks 413, which is also a rejection. */
 const REJECTION_CONFIG = `[checks.negative_data_rejection]
@@ -82,17 +87,26 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
     // Pass credentials in a file with mode 0600, because everyone on the host can see arguments.
     await writeFile(toStackPath('fuzz.toml'), credentials + REJECTION_CONFIG, { mode: 0o600 });
     const args = [
-      ...[
-        '-m',
-        'schemathesis.cli',
-        '--config-file',
-        'fuzz.toml',
-        'run',
-        `${stack.stack.api.url}/openapi.json`,
-      ],
-      ...['--checks', CHECKS.join(','), '--seed', SEED, '--no-shrink', '--warnings', 'off'],
+      '-m',
+      'schemathesis.cli',
+      '--config-file',
+      'fuzz.toml',
+      'run',
+      `${stack.stack.api.url}/openapi.json`,
+      '--checks',
+      CHECKS.join(','),
+      '--seed',
+      SEED,
+      '--no-shrink',
+      '--warnings',
+      'off',
       // Its threads share Python's parser, which is not thread-safe in 3.11.
-      ...['--workers', '1', '--generation-database', ':memory:', '--suppress-health-check', 'all'],
+      '--workers',
+      '1',
+      '--generation-database',
+      ':memory:',
+      '--suppress-health-check',
+      'all',
     ];
     const env = {
       ...process.env,

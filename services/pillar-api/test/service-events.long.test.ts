@@ -196,8 +196,11 @@ describe('outside services', () => {
       [{ id: 'x', type: 'order', data: 1 }, 403, 'forbidden', 'type', 'type_refused'],
       [{ id: 'x', type: 'order.placed' }, 422, 'unprocessable', 'data', 'schema_refused'],
       [
-        ...[{ id: 'x', type: 'order.placed', data: { total: CANARY } }, 422, 'unprocessable'],
-        ...['data.total', 'schema_refused'],
+        { id: 'x', type: 'order.placed', data: { total: CANARY } },
+        422,
+        'unprocessable',
+        'data.total',
+        'schema_refused',
       ],
       [{ id: '', type: 'order.paid' }, 422, 'unprocessable', 'id', 'not_an_event'],
       [{ type: 'order.paid' }, 422, 'unprocessable', 'id', 'not_an_event'],
@@ -207,7 +210,10 @@ describe('outside services', () => {
       [{ id: 'x', type: 'order.paid', extra: 1 }, 422, 'unprocessable', 'extra', 'not_an_event'],
       [
         { id: 'x', type: 'order.paid', data: 'x'.repeat(LIMITS.serviceEventBytes) },
-        ...[413, 'too_large', 'data', 'too_large'],
+        413,
+        'too_large',
+        'data',
+        'too_large',
       ],
     ] as unknown as readonly (readonly [object, number, string, string, string])[];
     const ids: (string | null)[] = [];
@@ -406,9 +412,14 @@ describe('outside services', () => {
     const summaries = [accepted, rejected]
       .map(findRecord)
       .map((record) => [
-        ...[record?.user.username, record?.user.groups?.join(), record?.verb, record?.responseStatus?.code],
-        ...[record?.objectRef?.resource, record?.objectRef?.namespace],
-        ...[record?.objectRef?.name, record?.objectRef?.uid],
+        record?.user.username,
+        record?.user.groups?.join(),
+        record?.verb,
+        record?.responseStatus?.code,
+        record?.objectRef?.resource,
+        record?.objectRef?.namespace,
+        record?.objectRef?.name,
+        record?.objectRef?.uid,
       ]);
     const expectedFields = ['service:shop', 'colonnade:services', 'create'];
     assert.deepEqual(summaries, [

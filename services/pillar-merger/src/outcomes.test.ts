@@ -44,8 +44,14 @@ test("each minion's newest outcome is sent once, with the kind of its failure", 
   await outcomes.sendIfDue();
   await outcomes.sendIfDue();
   assert.deepEqual(take(), [
-    ...['denied refusal', 'fixed 7', 'large data', 'late passing'],
-    ...['lost passing', 'outage passing', 'reference data', 'secret data'],
+    'denied refusal',
+    'fixed 7',
+    'large data',
+    'late passing',
+    'lost passing',
+    'outage passing',
+    'reference data',
+    'secret data',
   ]);
   assert.deepEqual(masters, ['m1', 'm2']);
 });

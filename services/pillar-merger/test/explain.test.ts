@@ -149,7 +149,10 @@ test('hypothetical memberships add and remove both pillars and entitlements', as
   await world.addMinion('salt-1', 'web-2');
   await assert.rejects(preview({}, ...previewArgs), { code: 'forbidden' });
   assert.deepEqual(summarizeKeys(await preview({ collections: ['web'] }, ...previewArgs)).at(-1), [
-    ...['role', 'web', 'collection:web', ['collection:eu', 'base']],
+    'role',
+    'web',
+    'collection:web',
+    ['collection:eu', 'base'],
   ]);
   await assert.rejects(preview({ collections: ['eu'] }, ...previewArgs), { code: 'forbidden' });
   const other = change('set', minionTarget('web-2', 'salt-1'), 'n');

@@ -42,13 +42,12 @@ async function startSentinel(): Promise<ChildProcess> {
   const { host, port: redisPort, adminUser, adminPassword } = world.redis;
   const file = path.join(dir.path, 'sentinel.conf');
   const lines = [
-    ...[
-      `port ${port}`,
-      'bind 127.0.0.1',
-      `dir ${dir.path}`,
-      `sentinel monitor ${NAME} ${host} ${redisPort} 1`,
-    ],
-    ...[`sentinel auth-user ${NAME} ${adminUser}`, `sentinel auth-pass ${NAME} ${adminPassword}`],
+    `port ${port}`,
+    'bind 127.0.0.1',
+    `dir ${dir.path}`,
+    `sentinel monitor ${NAME} ${host} ${redisPort} 1`,
+    `sentinel auth-user ${NAME} ${adminUser}`,
+    `sentinel auth-pass ${NAME} ${adminPassword}`,
   ];
   await writeFile(file, `${lines.join('\n')}\n`, { mode: 0o600 });
   const { path: binary } = await findTestServer('redis');

@@ -41,20 +41,18 @@ const TAGS = [
 ];
 const PIECES = [
   ...'\0\x01\x02\t\n\x7f\x80\xd8\xfe\xff ."\\@:/?#%[]_*<09aZ+-',
-  ...[
-    '',
-    '..',
-    '%25',
-    '%41',
-    '%c3',
-    '//',
-    '"a b"@',
-    '10.0.0.1',
-    '::1',
-    '\xff\xff\xff\xff\x7f',
-    '+0100',
-    '.5',
-  ],
+  '',
+  '..',
+  '%25',
+  '%41',
+  '%c3',
+  '//',
+  '"a b"@',
+  '10.0.0.1',
+  '::1',
+  '\xff\xff\xff\xff\x7f',
+  '+0100',
+  '.5',
 ].map((text) => Buffer.from(text, 'latin1'));
 
 /** Creates a certificate for each kind of key, with every extension that Go looks into. */

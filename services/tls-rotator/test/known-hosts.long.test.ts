@@ -16,13 +16,43 @@ const skip = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and ssh
 
 /** The host names to look up, and the known_hosts patterns that may match them. */
 const HOSTS = [
-  ...['node-1', 'NODE-1', 'node-1.example', '10.0.0.1', '10.1', '0xa000001', '012.0.0.1'],
-  ...['fd00::1', 'FD00:0:0::1', 'fd00:0:0:0:0:0:0:1', '::ffff:10.0.0.1', '::ffff:a00:1'],
+  'node-1',
+  'NODE-1',
+  'node-1.example',
+  '10.0.0.1',
+  '10.1',
+  '0xa000001',
+  '012.0.0.1',
+  'fd00::1',
+  'FD00:0:0::1',
+  'fd00:0:0:0:0:0:0:1',
+  '::ffff:10.0.0.1',
+  '::ffff:a00:1',
 ];
 const FIELDS = [
-  ...['node-1', 'Node-1,10.0.0.1', 'node-*', '*,!node-1', '!node-1,*', '!*', '*', '10.0.0.?', '10.1'],
-  ...['fd00::1', 'fd00:0:0::1', 'fd00:*', '::ffff:10.0.0.1', '[node-1]:22', '[node-1]:2222', '[*]:2222'],
-  ...['[10.0.0.1]:*', '[fd00::1]:2222', '*,![*]:2222', 'node-1,', ',node-1', ' node-1', '#node-1'],
+  'node-1',
+  'Node-1,10.0.0.1',
+  'node-*',
+  '*,!node-1',
+  '!node-1,*',
+  '!*',
+  '*',
+  '10.0.0.?',
+  '10.1',
+  'fd00::1',
+  'fd00:0:0::1',
+  'fd00:*',
+  '::ffff:10.0.0.1',
+  '[node-1]:22',
+  '[node-1]:2222',
+  '[*]:2222',
+  '[10.0.0.1]:*',
+  '[fd00::1]:2222',
+  '*,![*]:2222',
+  'node-1,',
+  ',node-1',
+  ' node-1',
+  '#node-1',
 ];
 
 const COUNT = getCaseCount(1000, 40);
@@ -98,8 +128,13 @@ async function compareFiles(batchSeed: number, count: number): Promise<void> {
 
 function getOpenSshVerdict(dir: string, host: string, port: number): string {
   const options = [
-    ...['BatchMode=yes', 'StrictHostKeyChecking=yes', 'GlobalKnownHostsFile=none', 'IdentityAgent=none'],
-    ...[`UserKnownHostsFile=${dir}/known_hosts`, `IdentityFile=${dir}/other`, 'IdentitiesOnly=yes'],
+    'BatchMode=yes',
+    'StrictHostKeyChecking=yes',
+    'GlobalKnownHostsFile=none',
+    'IdentityAgent=none',
+    `UserKnownHostsFile=${dir}/known_hosts`,
+    `IdentityFile=${dir}/other`,
+    'IdentitiesOnly=yes',
     `ProxyCommand=${SSHD} -i -f ${dir}/sshd_config`,
   ].flatMap((option) => ['-o', option]);
   const args = ['-F', 'none', ...options, '-p', String(port), `root@${host}`, 'true'];

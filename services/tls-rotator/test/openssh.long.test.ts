@@ -57,16 +57,19 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   ) => {
     runTool('ssh-keygen', '-q', '-s', file('authority'), '-h', '-I', 'node', ...args, file('host.pub'));
     const lines = [
-      ...[`Port ${port}`, `ListenAddress ${HOST}`, `HostKey ${file('host')}`],
+      `Port ${port}`,
+      `ListenAddress ${HOST}`,
+      `HostKey ${file('host')}`,
       ...(presentsCert ? [`HostCertificate ${file('host-cert.pub')}`] : []),
-      ...[`AuthorizedKeysFile ${file('user.pub')}`, 'StrictModes no', 'UsePAM no', 'PidFile none'],
-      ...[
-        'PasswordAuthentication no',
-        `SetEnv HOME=${file('home')}`,
-        'PermitRootLogin prohibit-password',
-        `AllowTcpForwarding ${forwarding}`,
-        '',
-      ],
+      `AuthorizedKeysFile ${file('user.pub')}`,
+      'StrictModes no',
+      'UsePAM no',
+      'PidFile none',
+      'PasswordAuthentication no',
+      `SetEnv HOME=${file('home')}`,
+      'PermitRootLogin prohibit-password',
+      `AllowTcpForwarding ${forwarding}`,
+      '',
     ];
     await writeFile(file('sshd_config'), lines.join('\n'));
     await sshd?.stop();

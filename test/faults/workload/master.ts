@@ -42,7 +42,11 @@ const PAUSE_MS = 120;
 const GRACE_MS = 3000;
 /** These errors mean "try again later". Any other would blame the master for a server fault. */
 const RETRYABLE_CODES: ReadonlySet<string> = new Set([
-  ...['unavailable', 'kms_unavailable', 'overloaded', 'expired', 'redis_unavailable'],
+  'unavailable',
+  'kms_unavailable',
+  'overloaded',
+  'expired',
+  'redis_unavailable',
   // Returned after two mergers have died while handling the request, which injected faults can cause.
   'internal',
 ]);

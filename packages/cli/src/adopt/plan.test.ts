@@ -50,8 +50,10 @@ const listVerdicts = ({ findings }: SaltBoxPlan) => findings.map(({ id, verdict 
 
 test('a minion joins the deepest collections whose whole branch matches, older branches first', () => {
   const collections = [
-    ...[buildCollection('child', 'a', '1', '2'), buildCollection('root', '', '1', '2')],
-    ...[buildCollection('a', 'root', '1'), buildCollection('b', 'root', '1')],
+    buildCollection('child', 'a', '1', '2'),
+    buildCollection('root', '', '1', '2'),
+    buildCollection('a', 'root', '1'),
+    buildCollection('b', 'root', '1'),
   ];
   const pillars = [
     ...['root', 'child', 'b'].map((id) => buildPillar(`collection:${id};user:ann`, 'port', { id })),
@@ -137,11 +139,9 @@ test('skips older duplicates and the pillars of deleted minions and ended tasks 
   const pillars = [
     buildPillar('minion_id:web-1;master:m', 'a', { id: 'new', createdMs: 2, value: 2n }),
     buildPillar('minion_id:web-1;master:m', 'a', { id: 'old' }),
-    ...[
-      buildPillar('minion_id:gone;master:m', 'b'),
-      buildPillar('task:over', 'c'),
-      buildPillar('task:deleted', 'd'),
-    ],
+    buildPillar('minion_id:gone;master:m', 'b'),
+    buildPillar('task:over', 'c'),
+    buildPillar('task:deleted', 'd'),
   ];
   const plan = planSaltBox(buildSaltBox({ pillars, tasks: [buildTask('over', 'finished')] }));
   assert.deepEqual(listVerdicts(plan), ['old unused', 'b unused', 'c unused', 'd unused']);

@@ -15,12 +15,21 @@ export async function createGpgEncryptor(
   // gpg shows fingerprints in groups of four digits.
   const isFingerprint = FINGERPRINT.test(recipient.replaceAll(' ', ''));
   const args = [
-    ...['--batch', '--no-tty', '--status-fd', '2', '--armor', '--output', '-'],
+    '--batch',
+    '--no-tty',
+    '--status-fd',
+    '2',
+    '--armor',
+    '--output',
+    '-',
     // Override gpg.conf, which could fetch a stranger's key from the network or add more recipients.
-    ...['--no-auto-key-locate', '--no-encrypt-to'],
+    '--no-auto-key-locate',
+    '--no-encrypt-to',
     // A full fingerprint identifies the key, so the web of trust has nothing to add.
     ...(isFingerprint ? ['--trust-model', 'always'] : []),
-    ...['--recipient', isFingerprint ? recipient.replaceAll(' ', '') : recipient, '--encrypt'],
+    '--recipient',
+    isFingerprint ? recipient.replaceAll(' ', '') : recipient,
+    '--encrypt',
   ];
   const encrypt = (text: string) =>
     new Promise<string>((resolve, reject) => {

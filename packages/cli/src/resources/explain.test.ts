@@ -20,7 +20,9 @@ test('lists rule-based memberships below the heading, but only if there are any'
   const emptyMessage = '(it gets no pillar)';
   assert.deepEqual(formatExplanation(buildExplanation({}), undefined), [heading, emptyMessage]);
   assert.deepEqual(formatExplanation(buildExplanation({ rule_collections: ['debian', 'edge'] }), undefined), [
-    ...[heading, 'a member by rule of debian, edge', emptyMessage],
+    heading,
+    'a member by rule of debian, edge',
+    emptyMessage,
   ]);
 });
 

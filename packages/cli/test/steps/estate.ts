@@ -107,8 +107,11 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   {
     command: 'service create',
     args: (context) => [
-      ...[context.uniqueName('shop'), '--type', `order.placed=${path.join(context.dir, '..', 'order.yaml')}`],
-      ...['--type', 'order.paid'],
+      context.uniqueName('shop'),
+      '--type',
+      `order.placed=${path.join(context.dir, '..', 'order.yaml')}`,
+      '--type',
+      'order.paid',
     ],
     output: /^Created service \w+-shop/,
   },

@@ -47,23 +47,28 @@ describe('the handwritten codec for bridge messages', () => {
   });
 
   const invalidOverrides: object[] = [
-    ...[{ v: 2 }, { v: 1.5 }, { event: 'other' }, { master: 'a:b' }, { minion_id: 'a/b' }, { token: '' }],
-    ...[{ token: 7 }, { ttl_ms: 99 }, { ttl_ms: 0.5 }, { ttl_ms: '1000' }, { ttl_ms: 2 ** 60 }],
-    ...[
-      { traceparent: 'x'.repeat(65) },
-      { traceparent: 1 },
-      { register: 0 },
-      { sent_at_ms: -1 },
-      { sent_at_ms: '1' },
-      { more: 1 },
-      { token: undefined },
-    ],
-    ...[
-      { token: undefined, more: 1 },
-      { pillarenv: 'a\nb' },
-      { pillarenv: 'x'.repeat(4097) },
-      { pillarenv: '' },
-    ],
+    { v: 2 },
+    { v: 1.5 },
+    { event: 'other' },
+    { master: 'a:b' },
+    { minion_id: 'a/b' },
+    { token: '' },
+    { token: 7 },
+    { ttl_ms: 99 },
+    { ttl_ms: 0.5 },
+    { ttl_ms: '1000' },
+    { ttl_ms: 2 ** 60 },
+    { traceparent: 'x'.repeat(65) },
+    { traceparent: 1 },
+    { register: 0 },
+    { sent_at_ms: -1 },
+    { sent_at_ms: '1' },
+    { more: 1 },
+    { token: undefined },
+    { token: undefined, more: 1 },
+    { pillarenv: 'a\nb' },
+    { pillarenv: 'x'.repeat(4097) },
+    { pillarenv: '' },
   ];
   for (const change of invalidOverrides) {
     test(`rejects a request with ${JSON.stringify(change).slice(0, 40)} as the schema does`, () => {

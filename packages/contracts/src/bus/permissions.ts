@@ -189,31 +189,39 @@ function directGetSubject(stream: string): string {
 /** The subjects that each user publishes to besides its requests and replies. */
 const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   'pillar-api': [
-    ...[...EVENT_TYPES.map(eventSubject), auditSubject('pillar-api')],
+    ...EVENT_TYPES.map(eventSubject),
+    auditSubject('pillar-api'),
     // `GET /health` needs the running services, stream sizes and reader lag. None of these subjects exposes a message.
-    ...['$SRV.PING', '$SRV.INFO', '$SRV.STATS', VITALS_SUBJECT, ...POSSIBLE_STREAMS.map(streamInfoSubject)],
+    '$SRV.PING',
+    '$SRV.INFO',
+    '$SRV.STATS',
+    VITALS_SUBJECT,
+    ...POSSIBLE_STREAMS.map(streamInfoSubject),
     ...POSSIBLE_CONSUMERS.map(({ stream, durable }) => `$JS.API.CONSUMER.INFO.${stream}.${durable}`),
     // Events from outside services, and dead letters for those that are rejected.
-    ...[SERVICE_EVENTS_SUBJECTS, EVENTS_DEAD_SUBJECTS],
+    SERVICE_EVENTS_SUBJECTS,
+    EVENTS_DEAD_SUBJECTS,
     // pillar-api reads events in order to list them and to copy them into subscribers' inboxes.
     ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM, EVENTS_DEAD_STREAM].map(directGetSubject),
     // To free up space, pillar-api purges the service events that every reader has handled.
     `$JS.API.STREAM.PURGE.${SERVICE_EVENTS_STREAM}`,
     // Only pillar-api writes task states. It also reads them, to correct entries left by an earlier process.
-    ...[TASK_STATES_SUBJECTS, directGetSubject(TASK_STATES_STREAM)],
-    ...[`${SHARED_FILES_PREFIX}.>`, `$JS.API.STREAM.MSG.GET.${SHARED_FILES_STREAM}`],
+    TASK_STATES_SUBJECTS,
+    directGetSubject(TASK_STATES_STREAM),
+    `${SHARED_FILES_PREFIX}.>`,
+    `$JS.API.STREAM.MSG.GET.${SHARED_FILES_STREAM}`,
   ],
   // Mergers and crypto-kms ask for the audit stream's size to check that they can reach its leader.
   'pillar-merger': [auditSubject('pillar-merger'), streamInfoSubject(AUDIT_STREAM)],
   'crypto-kms': [
-    ...[auditSubject('crypto-kms'), streamInfoSubject(AUDIT_STREAM), directGetSubject(TASK_STATES_STREAM)],
+    auditSubject('crypto-kms'),
+    streamInfoSubject(AUDIT_STREAM),
+    directGetSubject(TASK_STATES_STREAM),
     ...KEY_EVENT_TYPES.map(eventSubject),
-    ...[
-      KMS_SNAPSHOT_SUBJECT,
-      KMS_BARRIER_SUBJECT,
-      directGetSubject(KMS_STATE_STREAM),
-      `${KMS_USED_PREFIX}.*`,
-    ],
+    KMS_SNAPSHOT_SUBJECT,
+    KMS_BARRIER_SUBJECT,
+    directGetSubject(KMS_STATE_STREAM),
+    `${KMS_USED_PREFIX}.*`,
   ],
   'audit-sink': [
     auditSubject('audit-sink'),
@@ -233,11 +241,9 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
     ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(streamInfoSubject),
     EVENTS_DEAD_SUBJECTS,
     ...GENERATION_EVENT_TYPES.map(eventSubject),
-    ...[
-      `${HOOK_HISTORY_PREFIX}.>`,
-      streamInfoSubject(HOOK_HISTORY_STREAM),
-      directGetSubject(HOOK_HISTORY_STREAM),
-    ],
+    `${HOOK_HISTORY_PREFIX}.>`,
+    streamInfoSubject(HOOK_HISTORY_STREAM),
+    directGetSubject(HOOK_HISTORY_STREAM),
     hookRunnerSubject('*'),
   ],
   // `verify` depends on reading the anchors, which contain hashes but no records.
@@ -254,7 +260,8 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   ],
   provisioner: [
     // Before its first change, the provisioner checks the account's limits and looks for streams that are in the way.
-    ...['$JS.API.INFO', '$JS.API.STREAM.NAMES'],
+    '$JS.API.INFO',
+    '$JS.API.STREAM.NAMES',
     ...POSSIBLE_STREAMS.flatMap((stream) => [
       `$JS.API.STREAM.CREATE.${stream}`,
       `$JS.API.STREAM.UPDATE.${stream}`,

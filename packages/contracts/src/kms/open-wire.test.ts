@@ -11,7 +11,10 @@ const context = { tgt_type: 'minion', tgt_id: 'a', pillarenv: 'minion_id:a;maste
 const request = { token: 't', master: 'm1', minion_id: 'web-1', items: [{ context, enc }] };
 const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 40 });
 const value: fc.Arbitrary<Value> = fc.oneof(
-  ...[fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), fc.boolean(), fc.constant(null), text],
+  fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
+  fc.boolean(),
+  fc.constant(null),
+  text,
   fc.double({ noDefaultInfinity: true, noNaN: true }),
   fc.array(text),
   fc.dictionary(text, text),

@@ -55,8 +55,8 @@ const ERRORS_BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
 
 /** Error codes that mean the operation may succeed later, or on another member. */
 const UNAVAILABLE_CODES: ReadonlySet<number> = new Set([
-  ...[6, 7, 24, 50, 64, 75, 79, 89, 91, 112, 134, 189, 202, 225, 234, 239, 246, 251, 262, 290, 317, 365],
-  ...[9001, 10058, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 14031],
+  6, 7, 24, 50, 64, 75, 79, 89, 91, 112, 134, 189, 202, 225, 234, 239, 246, 251, 262, 290, 317, 365, 9001,
+  10058, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 14031,
 ]);
 
 /** Node.js error codes for files that the driver reads itself. Those are always TLS files. */
@@ -65,8 +65,13 @@ const NETWORK_ERROR_CODE = /^(?:E[A-Z]+|ERR_STREAM_\w+|ERR_SOCKET_\w+)$/u;
 
 /** Driver errors that indicate a bug in our code. All other driver errors are connection problems. */
 const PROGRAMMING_ERRORS: ReadonlySet<string> = new Set([
-  ...['MongoInvalidArgumentError', 'MongoParseError', 'MongoMissingDependencyError', 'MongoTransactionError'],
-  ...['MongoCompatibilityError', 'MongoBatchReExecutionError', 'MongoTailableCursorError'],
+  'MongoInvalidArgumentError',
+  'MongoParseError',
+  'MongoMissingDependencyError',
+  'MongoTransactionError',
+  'MongoCompatibilityError',
+  'MongoBatchReExecutionError',
+  'MongoTailableCursorError',
 ]);
 
 /**

@@ -31,15 +31,16 @@ test('passes on the user and password, and enables TLS', () => {
 
 test('rejects a URL that weakens a guarantee or contains a password, without quoting it', () => {
   const invalidUrls = [
-    ...['mongodb://h/?w=1', 'mongodb://h/?journal=false', 'mongodb://h/?readPreference=secondary'],
-    ...['mongodb://h/?tlsInsecure=true', 'mongodb://h/?tlsAllowInvalidCertificates=true'],
-    ...[
-      'mongodb://h/?retryWrites=false',
-      'mongodb://me:hidden@h/',
-      'mongodb://me@h/',
-      'http://h/',
-      'mongodb://',
-    ],
+    'mongodb://h/?w=1',
+    'mongodb://h/?journal=false',
+    'mongodb://h/?readPreference=secondary',
+    'mongodb://h/?tlsInsecure=true',
+    'mongodb://h/?tlsAllowInvalidCertificates=true',
+    'mongodb://h/?retryWrites=false',
+    'mongodb://me:hidden@h/',
+    'mongodb://me@h/',
+    'http://h/',
+    'mongodb://',
   ];
   for (const url of invalidUrls) {
     assert.throws(

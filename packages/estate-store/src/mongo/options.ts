@@ -39,8 +39,16 @@ export const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATI
 
 /** `ssl` is the old name of `tls`. */
 const ALLOWED_URL_OPTIONS: ReadonlySet<string> = new Set([
-  ...['replicaset', 'authsource', 'authmechanism', 'tls', 'ssl', 'directconnection', 'compressors'],
-  ...['srvmaxhosts', 'srvservicename', 'appname'],
+  'replicaset',
+  'authsource',
+  'authmechanism',
+  'tls',
+  'ssl',
+  'directconnection',
+  'compressors',
+  'srvmaxhosts',
+  'srvservicename',
+  'appname',
 ]);
 
 /** Options that a URL may set only to the value that is enforced anyway. */

@@ -23,7 +23,8 @@ export function createHistoryRows(db: Db): HistoryRows {
     readPids(
       `SELECT named.value FROM json_each(?) named
        WHERE (SELECT 1 FROM pillar_versions ${filter} AND pid = named.value LIMIT 1)`,
-      ...[JSON.stringify(pids), ...params],
+      JSON.stringify(pids),
+      ...params,
     );
   return {
     findNewest(source, { after, limit, sinceMs, untilMs, fromTick }) {
@@ -51,7 +52,9 @@ export function createHistoryRows(db: Db): HistoryRows {
       readPids(
         `SELECT pid FROM pillar_versions INDEXED BY deletions
          WHERE op = 'delete' AND pid > ? AND name = ifnull(?, name) ORDER BY pid LIMIT +?`,
-        ...[after, name, limit],
+        after,
+        name,
+        limit,
       ),
     findPidsInScope: (pillarenv) => readPids('SELECT pid FROM pillars WHERE pillarenv = +?', pillarenv),
     findPidsEverInScope(pillarenv, after, limit) {

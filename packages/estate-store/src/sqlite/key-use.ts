@@ -35,7 +35,10 @@ export function listSealed(
   const entries = db.all<Row>(
     `SELECT pid, tick, octet_length(value) AS bytes FROM ${name} WHERE kid = ? AND (pid, tick) > (?, ?)
      ORDER BY kid, pid, tick LIMIT ?`,
-    ...[kid, pid, tick, limit],
+    kid,
+    pid,
+    tick,
+    limit,
   );
   const pageEntries = takePage(entries);
   const rows = pageEntries.flatMap((entry): SealedRow[] => {

@@ -129,8 +129,13 @@ export function testFleet(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
-        ...[h.putCollection('c1'), h.putCollection('c2'), h.putMaster('m1'), h.putMaster('m2')],
-        ...[h.putMinion('m2', 'a', ['c1', 'c2']), h.putMinion('m1', 'b', ['c2']), h.putMinion('m1', 'a')],
+        h.putCollection('c1'),
+        h.putCollection('c2'),
+        h.putMaster('m1'),
+        h.putMaster('m2'),
+        h.putMinion('m2', 'a', ['c1', 'c2']),
+        h.putMinion('m1', 'b', ['c2']),
+        h.putMinion('m1', 'a'),
       );
       const listKeys = async (filter: MinionFilter) =>
         (await store.listMinions(filter, { after: undefined, limit: 10 })).rows.map(
@@ -170,15 +175,11 @@ export function testFleet(create: h.CreateHarness): void {
       const toTarget = (master: string, minion: string) => minionTarget(minion, master);
       await h.writeTick(
         store,
-        ...[
-          h.createPillar('p1', toTarget('m1', 'a')),
-          h.createPillar('p2', { ...toTarget('m1', 'é'), name: 'n' }),
-        ],
-        ...[
-          h.createPillar('p3', toTarget('m1.b', 'a')),
-          h.createPillar('p4', toTarget('xm1', 'a')),
-          h.createPillar('p5'),
-        ],
+        h.createPillar('p1', toTarget('m1', 'a')),
+        h.createPillar('p2', { ...toTarget('m1', 'é'), name: 'n' }),
+        h.createPillar('p3', toTarget('m1.b', 'a')),
+        h.createPillar('p4', toTarget('xm1', 'a')),
+        h.createPillar('p5'),
       );
       const listPids = async (master: string, overrides = {}, limit = 9) => {
         const filter = { tgtTypes: ['minion', 'root'] as const, master, ...overrides };

@@ -50,10 +50,16 @@ export function testTaskImports(create: h.CreateHarness): void {
       const tick = await apply(
         store,
         'i',
-        ...[createTaskPillar('p1', 'k1'), createTaskPillar('p2', 'k2')],
+        createTaskPillar('p1', 'k1'),
+        createTaskPillar('p2', 'k2'),
         h.createPillar('p3', { tgtType: 'task_tpl', tgtId: 't1', pillarenv: 'task_tpl:t1;user:eve' }),
-        ...[h.putMaster('m1'), h.putMinion('m1', 'web1'), putInventory('web1'), putInventory('web2')],
-        ...[h.putTemplate('t1', { schema: SCHEMA }), copyTask('k1', { expiresAtMs }), copyTask('k2', ENDED)],
+        h.putMaster('m1'),
+        h.putMinion('m1', 'web1'),
+        putInventory('web1'),
+        putInventory('web2'),
+        h.putTemplate('t1', { schema: SCHEMA }),
+        copyTask('k1', { expiresAtMs }),
+        copyTask('k2', ENDED),
         copyTask('k3', { ...ENDED, templateId: 'gone' }),
       );
       const writeMetadata = {

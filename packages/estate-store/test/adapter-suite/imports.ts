@@ -78,7 +78,9 @@ export function testImports(create: h.CreateHarness): void {
       const snapshot = await h.takeSnapshot(reader, { since, scopes, minions: [{ master: 'm1', id: 'w1' }] });
       assert.deepEqual(snapshot.clock, clock);
       assert.deepEqual([...snapshot.changed].sort(), [
-        ...['collections', 'master:m1', 'minion:m1/w1'],
+        'collections',
+        'master:m1',
+        'minion:m1/w1',
         ...scopes.map((scope) => `scope:${scope}`).sort(),
       ]);
       assert.deepEqual(
@@ -119,18 +121,18 @@ export function testImports(create: h.CreateHarness): void {
   test('staging preserves values exactly', async () => {
     await h.withStore(create, async (store) => {
       const texts = [
-        ...[
-          '1',
-          '1.0',
-          '-0.0',
-          '9223372036854775807',
-          '"\\u0000é😀"',
-          'null',
-          '[]',
-          '{}',
-          '[[1,1.0,"x"],{"a":null}]',
-        ],
-        ...['{"$ref":1,"$id":2}', '{"_bsontype":"Long","__proto__":{"a":1}}', '{"a.b":1,"$x":[1.5]}'],
+        '1',
+        '1.0',
+        '-0.0',
+        '9223372036854775807',
+        '"\\u0000é😀"',
+        'null',
+        '[]',
+        '{}',
+        '[[1,1.0,"x"],{"a":null}]',
+        '{"$ref":1,"$id":2}',
+        '{"_bsontype":"Long","__proto__":{"a":1}}',
+        '{"a.b":1,"$x":[1.5]}',
       ];
       const changes = texts.map((text, i) => h.createPillar(`p${i}`, { value: parseValue(text) }));
       await apply(store, 'i', asChanges(...changes));

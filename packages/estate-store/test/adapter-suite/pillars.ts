@@ -124,7 +124,8 @@ export function testPillars(create: h.CreateHarness): void {
       await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web1'), h.putTemplate('t1'));
       await h.writeTick(
         store,
-        ...[h.createTask('t1'), h.createTask('t2')],
+        h.createTask('t1'),
+        h.createTask('t2'),
         h.createPillar('p1', { name: 'a' }),
         h.createPillar('p2', { name: 'a', pillarenv: 'prod' }),
         h.createPillar('p3', { name: 'a', tgtType: 'task', tgtId: 't1', pillarenv: 'task:t1' }),

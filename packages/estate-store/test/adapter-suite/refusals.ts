@@ -95,9 +95,15 @@ const REFUSALS: readonly (readonly [ErrorCode, string, Mutation])[] = [
 async function seedEstate(store: EstateStore): Promise<void> {
   await h.writeTick(
     store,
-    ...[h.putCollection('top'), h.putCollection('leaf', { parentId: 'top' }), h.putCollection('club')],
-    ...[h.putMaster('m1'), h.putMinion('m1', 'web1', ['club']), h.putToken('t1')],
-    ...[h.createPillar('p1', { name: 'root-pillar' }), h.createPillar('p2'), h.createPillar('gone')],
+    h.putCollection('top'),
+    h.putCollection('leaf', { parentId: 'top' }),
+    h.putCollection('club'),
+    h.putMaster('m1'),
+    h.putMinion('m1', 'web1', ['club']),
+    h.putToken('t1'),
+    h.createPillar('p1', { name: 'root-pillar' }),
+    h.createPillar('p2'),
+    h.createPillar('gone'),
     h.createPillar('p3', { tgtType: 'collection', tgtId: 'leaf', pillarenv: 'collection:leaf;user:ada' }),
     h.createPillar('p4', { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' }),
   );

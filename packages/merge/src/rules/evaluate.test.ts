@@ -161,7 +161,14 @@ describe('invalid rules', () => {
     levels === 1 ? '{"field":"roles","op":"exists"}' : `{"all":[${buildNestedRule(levels - 1)}]}`;
   assert.ok(parseRule(buildWideRule(64)) && parseRule(buildNestedRule(4)));
   const cases = [
-    ...['{}', '[]', 'null', '"web"', '{"all":[]}', '{"any":[]}', buildWideRule(65), buildNestedRule(5)],
+    '{}',
+    '[]',
+    'null',
+    '"web"',
+    '{"all":[]}',
+    '{"any":[]}',
+    buildWideRule(65),
+    buildNestedRule(5),
     `{"not":${buildNestedRule(4)}}`,
     `{"all":[{"not":${buildWideRule(64)}},${buildNestedRule(1)}]}`,
     '{"field":"os.version","op":"ge","value":"13-beta"}',

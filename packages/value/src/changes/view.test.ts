@@ -27,9 +27,14 @@ test('a long text shows the changed line with its context, also inside a templat
   const edited = TEXT.replace('line 30', 'line thirty');
   assert.deepEqual(renderChange(TEXT, edited), [
     '  … 26 unchanged lines',
-    ...['  | line 27', '  | line 28', '  | line 29'],
-    ...['- | line 30', '+ | line thirty'],
-    ...['  | line 31', '  | line 32', '  | line 33'],
+    '  | line 27',
+    '  | line 28',
+    '  | line 29',
+    '- | line 30',
+    '+ | line thirty',
+    '  | line 31',
+    '  | line 32',
+    '  | line 33',
     '  … 7 unchanged lines',
   ]);
   assert.ok(
@@ -38,8 +43,13 @@ test('a long text shows the changed line with its context, also inside a templat
   assert.deepEqual(
     renderChange(undefined, parseValue('{"conf":"a\\n b\\n","ports":[80,{"tls":true,"name":"the shop"}]}')),
     [
-      ...['+ | conf: |', '+ |   a', '+ |    b'],
-      ...['+ | ports:', '+ |   - 80', '+ |   - tls: true', '+ |     name: "the shop"'],
+      '+ | conf: |',
+      '+ |   a',
+      '+ |    b',
+      '+ | ports:',
+      '+ |   - 80',
+      '+ |   - tls: true',
+      '+ |     name: "the shop"',
     ],
   );
 });
@@ -72,7 +82,10 @@ test('reordered keys are named, without hiding other changes', () => {
   ]);
   assert.deepEqual(renderChange(before, parseValue('{"b":2,"c":4,"a":1}')), [
     '(keys reordered: a is now after c)',
-    ...['  | b: 2', '- | c: 3', '+ | c: 4', '  | a: 1'],
+    '  | b: 2',
+    '- | c: 3',
+    '+ | c: 4',
+    '  | a: 1',
   ]);
 });
 

@@ -11,12 +11,30 @@ import { type DeclaredTimeouts, HEAD_BYTES, readDeclaredTimeouts, splitHead } fr
  * files that `patch` leaves behind.
  */
 export const DEFAULT_IGNORED_SUFFIXES: readonly string[] = [
-  ...['.swp', '~', '.bak', '.orig', '.rej'],
-  ...['.cfnew', '.cfsaved', '.cfedited', '.cfdisabled', '.cfmoved'],
-  ...['.dpkg-old', '.dpkg-dist', '.dpkg-new', '.dpkg-tmp'],
-  ...['.disable', '.disabled', '_disable', '_disabled'],
-  ...['.ucf-old', '.ucf-dist', '.ucf-new'],
-  ...['.rpmnew', '.rpmsave', '.rpmorig'],
+  '.swp',
+  '~',
+  '.bak',
+  '.orig',
+  '.rej',
+  '.cfnew',
+  '.cfsaved',
+  '.cfedited',
+  '.cfdisabled',
+  '.cfmoved',
+  '.dpkg-old',
+  '.dpkg-dist',
+  '.dpkg-new',
+  '.dpkg-tmp',
+  '.disable',
+  '.disabled',
+  '_disable',
+  '_disabled',
+  '.ucf-old',
+  '.ucf-dist',
+  '.ucf-new',
+  '.rpmnew',
+  '.rpmsave',
+  '.rpmorig',
 ];
 
 /** Whether a name ends in one of the suffixes, ignoring case. */

@@ -67,13 +67,20 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
         }
         const abandoned = db.get<StoredTrace>(
           'DELETE FROM retries WHERE run = ? AND due_ms = ? RETURNING trace',
-          ...[run, NEVER],
+          run,
+          NEVER,
         );
         const storedTrace = trace ? JSON.stringify(trace) : (abandoned?.trace ?? null);
         db.run(
           `INSERT OR IGNORE INTO retries (run, subject, seq, payload, trace, tries, since_ms, due_ms)
            VALUES (?, ?, ?, ?, ?, 1, ?, ?)`,
-          ...[run, subject, seq, payload, storedTrace, nowMs(), Math.ceil(nowMs() + delayMs)],
+          run,
+          subject,
+          seq,
+          payload,
+          storedTrace,
+          nowMs(),
+          Math.ceil(nowMs() + delayMs),
         );
       }),
     listDue: (limit) =>
@@ -81,14 +88,18 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
         .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
           `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
            WHERE ${IS_DUE_SQL} AND due_ms < ${NEVER} ORDER BY due_ms, rowid LIMIT ?2`,
-          ...[nowMs(), limit],
+          nowMs(),
+          limit,
         )
         .map(({ trace, ...event }) => ({ ...event, trace: trace === null ? undefined : JSON.parse(trace) })),
     postpone: (run, tries, delayMs) =>
       write(() =>
         db.run(
           'UPDATE retries SET tries = ?, due_ms = ?, since_ms = min(since_ms, ?) WHERE run = ?',
-          ...[tries, Math.ceil(nowMs() + delayMs), nowMs(), run],
+          tries,
+          Math.ceil(nowMs() + delayMs),
+          nowMs(),
+          run,
         ),
       ),
     requestRetry: (run) =>
@@ -106,7 +117,8 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
         db.run(
           `DELETE FROM retries WHERE rowid IN
              (SELECT rowid FROM retries WHERE due_ms = ? ORDER BY rowid DESC LIMIT -1 OFFSET ?)`,
-          ...[NEVER, LIMITS.failedHookEvents],
+          NEVER,
+          LIMITS.failedHookEvents,
         );
       }),
     find: (seq) =>

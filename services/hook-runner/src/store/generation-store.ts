@@ -198,7 +198,8 @@ function createRecordQueries(
              json_array_length(record, '$.updated') AS updatedCount, json_array_length(record, '$.failed') AS failedCount
            FROM generations WHERE coalesce(rowid < (SELECT rowid FROM generations WHERE id = ?1), id < ?1)
            ORDER BY rowid DESC LIMIT ?2`,
-          ...[before, limit],
+          before,
+          limit,
         )
         .map(({ reason, ...row }) => ({ ...row, reason: reason ?? undefined })),
     find(id) {
@@ -284,7 +285,9 @@ function createPolicyMethods(
           db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', name, digest);
           db.run(
             'INSERT OR REPLACE INTO swapped (minion, facts, owed) VALUES (?, ?, ?)',
-            ...[name, JSON.stringify(minion), pendingHooksGeneration ?? null],
+            name,
+            JSON.stringify(minion),
+            pendingHooksGeneration ?? null,
           );
         }
       }, 'unsynced'),

@@ -140,7 +140,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       `INSERT INTO results (run, hook, position, result) VALUES (?1, ?2,
          (SELECT count(*) FROM results WHERE run = ?1), ?3)
        ON CONFLICT (run, hook) DO UPDATE SET result = excluded.result, pid = NULL, pid_birth = NULL`,
-      ...[run.id, hook, result === undefined ? null : JSON.stringify(result)],
+      run.id,
+      hook,
+      result === undefined ? null : JSON.stringify(result),
     );
   };
   const readResults = (id: string) =>
@@ -152,7 +154,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
            result ->> '$.durationMs' AS durationMs, result ->> '$.slow' AS slow, substr(result ->> '$.stdout', -?2) AS stdout,
            substr(result ->> '$.stderr', -?2) AS stderr
          FROM results WHERE run = ?1 AND result IS NOT NULL ORDER BY position`,
-        ...[id, READ_TAIL_CHARS],
+        id,
+        READ_TAIL_CHARS,
       )
       .map(({ stdout, stderr, slow, ...outcome }): HookResultSummary => {
         const outputTail =
@@ -212,7 +215,11 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         begin(run);
         db.run(
           'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ? WHERE id = ?',
-          ...[nowMs(), status, fault ?? null, JSON.stringify(notRun), run.id],
+          nowMs(),
+          status,
+          fault ?? null,
+          JSON.stringify(notRun),
+          run.id,
         );
       }),
     findFinished(id) {
@@ -227,7 +234,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         .all<RunRow>(
           `SELECT rowid AS place, * FROM runs WHERE rowid < ?1 AND (?2 IS NULL OR event = ?2)
            ORDER BY rowid DESC LIMIT ?3`,
-          ...[before, event ?? null, limit],
+          before,
+          event ?? null,
+          limit,
         )
         .map(toRunRecord),
     findUnresolved(event) {

@@ -60,12 +60,19 @@ export function createTouchStore(db: Database, nowMs: () => number) {
       if (delayMs === undefined) {
         db.run(
           'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',
-          ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0],
+          JSON.stringify(touched),
+          rewrite ? 1 : 0,
+          gone ? 1 : 0,
         );
       }
       db.run(
         'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause) VALUES (?, ?, ?, ?, ?, ?)',
-        ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0, tries, dueMs, cause ?? null],
+        JSON.stringify(touched),
+        rewrite ? 1 : 0,
+        gone ? 1 : 0,
+        tries,
+        dueMs,
+        cause ?? null,
       );
     },
     readPending(): PendingChanges | undefined {
@@ -86,7 +93,9 @@ export function createTouchStore(db: Database, nowMs: () => number) {
       db.run(
         `DELETE FROM touches WHERE id <= ?2 AND
            (${IS_DUE_SQL} OR (tries > 0 AND touched IN (SELECT value FROM json_each(?3))))`,
-        ...[atMs, upTo, texts],
+        atMs,
+        upTo,
+        texts,
       );
     },
   };

@@ -33,7 +33,9 @@ function buildTrustCommand(protection: ProtectionRecord, sender: Person): string
   const args = [protection.id, `${sub}:inventories`];
   const options = [
     ...(getKnownName(protection, sender) === undefined ? ['--token', id] : []),
-    ...['--propose', '--reason', 'Accept its inventories'],
+    '--propose',
+    '--reason',
+    'Accept its inventories',
   ];
   const argv = sub.startsWith('-') ? [...options, '--', ...args] : [...args, ...options];
   return formatShellCommand(['colonnade', 'protection', 'trust', ...argv]);

@@ -21,8 +21,14 @@ export const IN_PLACE_MAP_KEYWORDS = ['dependentSchemas', 'dependencies'] as con
 
 /** Keywords whose subschemas apply to parts of the instance, or are only definitions. */
 const CHILD_SINGLE_KEYWORDS = [
-  ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'contains', 'contentSchema'],
-  ...['items', 'additionalItems', 'unevaluatedItems'],
+  'additionalProperties',
+  'unevaluatedProperties',
+  'propertyNames',
+  'contains',
+  'contentSchema',
+  'items',
+  'additionalItems',
+  'unevaluatedItems',
 ];
 const CHILD_LIST_KEYWORDS = ['prefixItems', 'items'];
 const CHILD_MAP_KEYWORDS = ['properties', 'patternProperties', '$defs', 'definitions'];

@@ -36,8 +36,18 @@ const UNSUPPORTED_KEYWORDS = [
   'id',
 ];
 const DRAFT_07_REF_SIBLINGS = new Set([
-  ...['$ref', '$schema', '$id', '$comment', 'definitions', '$defs', 'title', 'description', 'default'],
-  ...['examples', 'readOnly', 'writeOnly'],
+  '$ref',
+  '$schema',
+  '$id',
+  '$comment',
+  'definitions',
+  '$defs',
+  'title',
+  'description',
+  'default',
+  'examples',
+  'readOnly',
+  'writeOnly',
 ]);
 
 /**

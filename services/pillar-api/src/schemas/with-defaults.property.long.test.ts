@@ -17,8 +17,17 @@ type Plain = Record<string, unknown>;
 const scalar = fc.constantFrom<unknown>(0, 1, 5, 'x', 'y', true, null, 1.5);
 const leaf: fc.Arbitrary<unknown> = fc.oneof(
   fc.constantFrom<unknown>(
-    ...[true, {}, { type: 'integer' }, { type: 'string' }, { const: 'x' }, { const: 1 }, { minimum: 1 }],
-    ...[{ enum: ['x', 1] }, { type: ['integer', 'string'], default: 0 }, { not: { const: 5 } }, false],
+    true,
+    {},
+    { type: 'integer' },
+    { type: 'string' },
+    { const: 'x' },
+    { const: 1 },
+    { minimum: 1 },
+    { enum: ['x', 1] },
+    { type: ['integer', 'string'], default: 0 },
+    { not: { const: 5 } },
+    false,
   ),
 );
 

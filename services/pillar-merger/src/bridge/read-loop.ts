@@ -116,9 +116,15 @@ async function readOnce(
   const reply = await withTimeout(
     reader.callBuffer(
       'XREADGROUP',
-      ...['GROUP', BRIDGE_GROUP, consumer, 'COUNT', String(count)],
+      'GROUP',
+      BRIDGE_GROUP,
+      consumer,
+      'COUNT',
+      String(count),
       ...(canBlock ? ['BLOCK', String(BLOCK_MS)] : []),
-      ...['STREAMS', ...masters.map(bridgeRequestKey), ...masters.map(() => '>')],
+      'STREAMS',
+      ...masters.map(bridgeRequestKey),
+      ...masters.map(() => '>'),
     ),
     STUCK_MS,
     () => {

@@ -28,8 +28,11 @@ test('allows grains and values that look like forbidden operators or fields', ()
 
 test('converts the same strings to dates as Salt.Box', () => {
   const midnights = [
-    ...['2026-01-02', '2026-01-02 00:00:00', '2026-01-02T00:00:00'],
-    ...['2026-01-02T00:00:00.000Z', '2026-01-02T03:00:00.000+03:00'],
+    '2026-01-02',
+    '2026-01-02 00:00:00',
+    '2026-01-02T00:00:00',
+    '2026-01-02T00:00:00.000Z',
+    '2026-01-02T03:00:00.000+03:00',
   ];
   assert.deepEqual(convertDates({ a: { $in: midnights } }), {
     a: { $in: midnights.map(() => new Date(Date.UTC(2026, 0, 2))) },
