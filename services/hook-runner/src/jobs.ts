@@ -24,7 +24,7 @@ const MAX_SPACING_MS = 200;
 
 /**
  * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
- * leadership. The jobs that maintain the lease are in `lead/`.
+ * leadership. The jobs that maintain the lease are in `leadership/`.
  */
 export function leadJob(deps: LeadershipDeps): Job {
   return {

@@ -200,7 +200,7 @@ async function timeOnce(
   entries: object,
   report: (text: string) => void,
 ): Promise<{ consecutive: [string, number][]; first: number }> {
-  const script = path.join(import.meta.dirname, '..', 'parts', 'test/bench/support/time_pillars.py');
+  const script = path.join(import.meta.dirname, '..', 'support', 'time_pillars.py');
   const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
   const request = {
     config: path.join(dir, 'master'),

@@ -16,7 +16,7 @@ const MINIONS = buildTreeMinions(8);
 /** The number of times each minion is compiled per round. */
 const PASSES = 5;
 const WARM_UP_MERGES = 2000;
-const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'test/bench/support/compile_pillars.py');
+const SCRIPT = path.join(import.meta.dirname, '..', 'support', 'compile_pillars.py');
 
 type CompileResult = { ms: number; pillar: Record<string, unknown> };
 type Worker = Disposable & { compile(minion: string): Promise<CompileResult> };

@@ -26,12 +26,12 @@ const CHECK_INTERVAL_MS = 5000;
 /** A restart forgets up to this much of the time that has been waited. */
 const SAVE_INTERVAL_MS = 600_000;
 
-/** @throws ColonnadeError if the memory is in a store that is unavailable */
+/** @throws ColonnadeError if the date is kept in a store that is unavailable */
 export async function startDateGuard(
-  store: DateStore,
+  storage: DateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
-  const line = await store.read().catch((err: unknown) => {
+  const line = await storage.read().catch((err: unknown) => {
     if (err instanceof ColonnadeError) throw err;
     logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
   });
@@ -43,7 +43,7 @@ export async function startDateGuard(
       const mark = updateMark();
       const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
       if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_INTERVAL_MS) return;
-      await store.write(formatMark(mark));
+      await storage.write(formatMark(mark));
       saved = mark;
       if (hasChanged && mark.jump)
         logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
