@@ -18,7 +18,7 @@ import { valueToOutline } from '@colonnade/value/outline';
 type RemarkRow = { kind: 'remark'; sign: '!' | '-' | '*' | ''; text: string };
 /** A changed record. `sides` holds its values as outlines. */
 export type RecordRow = { kind: 'record'; change: ReviewChange; sides: ChangeSides };
-/** The change to one path, for some minions. A row without `sides` is a fault, which `remark` describes. */
+/** The change to one path, for some minions. A row without `sides` is a problem, which `remark` describes. */
 export type EffectRow = {
   kind: 'effect';
   path: string;

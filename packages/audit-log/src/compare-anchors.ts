@@ -10,9 +10,9 @@ export type AnchorCheck = {
    * so a different head is not an error
    */
   compare(point: ChainPoint, location: { file: string; line: number }, isOpening?: boolean): void;
-  /** Notes that the first log file starts with a record saying that earlier records are stored elsewhere. */
+  /** Records that the first log file starts with a record saying that earlier records are stored elsewhere. */
   recordStart(point: ChainPoint): void;
-  /** Notes that a gap record skips from one sequence number to another, declaring the records in between lost. */
+  /** Records that a gap record skips from one sequence number to another, declaring the records in between lost. */
   recordGap(from: ChainPoint, to: number): void;
   countMatched(): number;
   /** The number of anchors that predate the log. Valid only after `findViolation`. */

@@ -9,7 +9,7 @@ import { isUnreadableFileError, type LogFileNames, type LogPart } from './files.
 import { findTimestamp } from './old-lines.ts';
 import { readLastRecord } from './position.ts';
 
-/** The latest time at which a record of a file is dated, in epoch milliseconds, by `readFileVersion` the file. */
+/** The latest timestamp in each file, in epoch milliseconds, keyed by `readFileVersion`. */
 type LatestTimes = Readonly<Record<string, number>>;
 
 const FORMAT = 'colonnade-audit-times/1';

@@ -30,7 +30,7 @@ export function parseAuditMessage(payload: Uint8Array): EventParseResult[] {
   return sliceEventListItems(text).map((item) => validateEvent(JSON.parse(item), item, Buffer.from(item)));
 }
 
-/** Like readMessage, but for a single event. */
+/** Like `parseAuditMessage`, but for a single event. */
 export function parseAuditEvent(payload: Uint8Array): EventParseResult {
   const result = parse(payload);
   return result.ok ? validateEvent(result.parsed, result.text, payload) : { ...result, bytes: payload };

@@ -13,7 +13,7 @@ export type JournalLocation = { journal: string; offset: number };
 export type RecordWithOffset = JournalRecord & { offset: number };
 
 /**
- * Returns the position of the first record at or after a place, or undefined if there is none yet.
+ * Returns the position of the first record at or after a location, or undefined if there is none yet.
  * @param journals all journals of the log, oldest first
  */
 export async function findStreamPosition(

@@ -7,7 +7,7 @@ function buildStretch(from: number, to: number, headBefore = `head ${from}`): Ro
   return { from, to, headBefore, last, oldest: '' };
 }
 
-/** Notes each list of stretches in turn, and returns the ranges that are remembered. */
+/** Records each list of stretches in turn, and returns the ranges that are remembered. */
 function remember(...batches: RoutineStretch[][]): string[] | undefined {
   const cache = new Map<string, readonly RoutineStretch[]>();
   for (const stretches of batches) recordStretches(cache, 'file', stretches);

@@ -85,7 +85,7 @@ function insertStretch(
   added: RoutineStretch,
 ): readonly RoutineStretch[] {
   const index = stretches.findLastIndex(({ from }) => from < added.to) + 1;
-  // The writer or another search has already noted this range.
+  // The writer or another search has already recorded this range.
   if ((stretches[index - 1]?.to ?? 0) > added.from) return stretches;
   const start = Math.max(0, index - 1);
   const end = index + 1;

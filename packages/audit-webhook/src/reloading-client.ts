@@ -4,7 +4,7 @@ import { readKubeconfig, type WebhookTarget } from './kubeconfig.ts';
 import { createWebhookClient, type WebhookResponse } from './webhook-client.ts';
 
 /**
- * A poster that rereads its kubeconfig file, and the files that it refers to, before each request. It sends one request
+ * A client that rereads its kubeconfig file, and the files that it refers to, before each request. It sends one request
  * at a time.
  */
 export type ReloadingWebhookClient = Disposable & {

@@ -30,7 +30,6 @@ import {
 
 export type TelemetryCall = { method: keyof AuditTelemetry; fields: object };
 
-/** Returns a watch that records every call. */
 export function createRecordingTelemetry(): { telemetry: AuditTelemetry; calls: TelemetryCall[] } {
   const calls: TelemetryCall[] = [];
   const names = [

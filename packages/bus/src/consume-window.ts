@@ -122,7 +122,7 @@ function createWindow(
           notifyCapacity();
         });
     },
-    /** Waits until fewer than `size` messages are open, and returns the difference. */
+    /** Waits until fewer than `size` messages are in flight, and returns the difference. */
     async waitForCapacity(size: number): Promise<number> {
       while (inFlight.size >= size) {
         const capacityFreed = Promise.withResolvers<void>();

@@ -102,7 +102,7 @@ export type Inspector = AsyncDisposable & {
   /** Lists the expected streams that exist. */
   listStreams(): Promise<StreamStatus[]>;
   listConsumers(): Promise<ConsumerLag[]>;
-  /** Takes the snapshot that the health checks judge. */
+  /** Takes the snapshot that the health checks read. */
   survey(): Promise<BusSurvey>;
   readAnchors(): Promise<AuditAnchor[]>;
   /**

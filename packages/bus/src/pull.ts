@@ -50,7 +50,7 @@ export type PullReader = AsyncDisposable & {
    * @throws ColonnadeError `bus_unavailable`, or `misconfigured` if the stream belongs to another application
    */
   pull(options: PullOptions, signal: AbortSignal): Promise<Delivery[]>;
-  /** Sends the server the same answer for each message, and releases them. */
+  /** Sends the server the same reply for each message, and releases them. */
   reply(deliveries: readonly Delivery[], body: Uint8Array): void;
   /**
    * Like `reply` for a single message, but waits for the server to confirm.

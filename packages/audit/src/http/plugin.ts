@@ -253,7 +253,7 @@ function finishOnClose(state: RequestState, record: RequestRecord, reply: Fastif
 function finishClosed(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
   const outcome = state.pending ?? { code: reply.raw.statusCode };
   const message = reply.raw.writableFinished ? {} : { message: 'the connection was closed early' };
-  // The watch already knows about the missing record, and it is too late to withhold the response.
+  // Telemetry has already reported the missing record, and it is too late to withhold the response.
   record.finish({ ...outcome, ...message }, { panicked: state.panicked }).catch(() => {});
 }
 

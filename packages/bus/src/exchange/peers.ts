@@ -26,8 +26,8 @@ type Peers = {
    */
   heartbeat(): void;
   /**
-   * Counts this instance among those that deliver events, until the result is disposed of. Turns are numbered from zero
-   * and dealt out evenly. Instances can briefly disagree about them, so a turn does not replace a lease.
+   * Counts this instance among those that deliver events, until the result is disposed of. Slots are numbered from zero
+   * and dealt out evenly. Instances can briefly disagree about them, so a slot does not replace a lease.
    */
   joinDeliverers(): Disposable & { ownsSlot(slot: number): boolean };
 };

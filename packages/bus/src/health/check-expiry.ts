@@ -24,7 +24,7 @@ const EXPIRY_ADVICE = {
 const REPLACE_CA_ADVICE = 'It is a CA. Replace it, and every certificate that it issued.';
 const DEPLOY_CA_NAME = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
 
-/** Reports a certificate or token that is close to its end. It is urgent once it has expired, or from `urgentAtMs`. */
+/** Reports a certificate or token that is about to expire. It is urgent once it has expired, or from `urgentAtMs`. */
 export function checkExpiry(
   check: keyof typeof EXPIRY_ADVICE,
   about: string,

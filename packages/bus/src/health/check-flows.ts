@@ -23,7 +23,7 @@ export type ReaderBacklog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: numb
 const DEFINITIONS: Readonly<Record<string, FlowDefinition>> = FLOWS;
 const MAX_LISTED_NAMES = 5;
 
-/** Judges the flows that the processes report, and the backlogs of the streams' readers. */
+/** Checks the flows that the processes report, and the backlogs of the streams' readers. */
 export function checkFlows(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'flows'>[],
   backlogs: readonly ReaderBacklog[] = [],
@@ -39,7 +39,7 @@ export function checkFlows(
       (flow) =>
         flow.failures && (flow.about === about || (flow.name === 'audit_backend' && flow.about === backend)),
     );
-    // The reader's failures only explain the wait here. They are judged with the process that reported them.
+    // The reader's failures only explain the wait here. They are checked with the process that reported them.
     const failures = failingFlow?.failures && { ...failingFlow.failures, count: 0 };
     return [{ name: 'reader', about, waiting_ms: ageMs, ...(failures && { failures }) }];
   });

@@ -6,7 +6,7 @@ const MIN_NATS_VERSION = '2.11.0';
 
 type Server = Pick<ServerInfo, 'version' | 'max_payload' | 'cluster'>;
 
-/** Judges what a server announces about itself. These are warnings, because most work succeeds in spite of them. */
+/** Checks what a server announces about itself. These are warnings, because most work succeeds in spite of them. */
 export function listServerWarnings(
   { version, max_payload, cluster }: Server,
   payloadBytes: number,

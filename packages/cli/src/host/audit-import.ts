@@ -162,7 +162,7 @@ async function removeLoggedEvents(job: ImportJob, options: FindEventsOptions): P
 }
 
 /**
- * Sends the missing events if a poster is given.
+ * Sends the missing events if a webhook client is given.
  * @returns the first `maxRows` events, and the time range of all of them
  */
 async function sendMissingEvents(
