@@ -279,10 +279,14 @@ function buildActionPhrase(record: AuditAction): string {
     subresource === undefined || ACTION_SEGMENTS.has(subresource) || subresource === verb
       ? ''
       : `the ${toReadableNoun(subresource)} of `;
-  if (name !== '')
-    return `${action} ${subresourcePrefix}${resource === 'pillars' ? '' : `${toSingular(toReadableNoun(resource))} `}*`;
+  const noun = toReadableNoun(resource);
+  if (name !== '') {
+    const nounPrefix = resource === 'pillars' ? '' : `${toSingular(noun)} `;
+    return `${action} ${subresourcePrefix}${nounPrefix}*`;
+  }
   if (kind === 'change' && notes?.summary && subresource !== undefined) return action;
-  return `${action} ${subresourcePrefix}${action === 'create' ? withArticle(toSingular(toReadableNoun(resource))) : toReadableNoun(resource)}`;
+  const object = action === 'create' ? withArticle(toSingular(noun)) : noun;
+  return `${action} ${subresourcePrefix}${object}`;
 }
 
 function getActionVerb({ verb, resource, status }: AuditAction): string {

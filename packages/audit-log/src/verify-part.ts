@@ -79,7 +79,8 @@ export async function verifyPart(
     journalEnd: first.bytes.length + 1,
     last: undefined,
   };
-  for (let polls = 0, initialSize: number | undefined; ; polls += 1) {
+  let initialSize: number | undefined;
+  for (let polls = 0; ; polls += 1) {
     const violationKind = await walkRecords(
       { ...part, journal: part.journal, isActive },
       header,

@@ -148,10 +148,7 @@ function foldCase(name: string): string {
 }
 
 function toPolicyError(problems: readonly PolicyProblem[]): Error {
-  const [first, ...others] = problems.map(({ location, reason }) => ({
-    place: location,
-    text: `${location}: ${reason}`,
-  }));
-  const texts = [first?.text, ...others.map(({ text }) => text)];
-  return createPolicyError(texts.join('; ').slice((first?.place.length ?? 0) + 2), first?.place);
+  const [first, ...others] = problems;
+  const otherTexts = others.map(({ location, reason }) => `${location}: ${reason}`);
+  return createPolicyError([first?.reason, ...otherTexts].join('; '), first?.location);
 }

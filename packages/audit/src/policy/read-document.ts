@@ -95,13 +95,14 @@ export function parseYamlDocument(text: string): ParsedYaml {
       error,
     );
   }
-  const counts = { nodes: 0, aliased: 0, aliasDepth: 0 };
   const state = {
     document: document as YamlDocument,
     lines,
     duplicates: [],
     openNodes: new Set(),
-    ...counts,
+    nodes: 0,
+    aliased: 0,
+    aliasDepth: 0,
   };
   const node = readNode(state, document.contents, 0);
   checkFinite(node);

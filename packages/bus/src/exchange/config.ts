@@ -16,7 +16,8 @@ export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE_ACCOUNT}.CONNZ`;
  * `$JS.ACK.stream.consumer.attempt.event.0.delivery.pending`.
  */
 export const MAPPED_ACK_SUBJECT = '$JS.ACK.*.*.*.*.0.*.*';
-const ACK_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((position) => position && `{{wildcard(${position})}}`).join('.')}"`;
+const ACK_MAPPING =
+  '"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.{{wildcard(1)}}.{{wildcard(2)}}.{{wildcard(3)}}.{{wildcard(4)}}.0.{{wildcard(5)}}.{{wildcard(7)}}"';
 
 /** The subjects that a service may publish to. Pass `*` to match all services. */
 export function getServiceSubjects(service: string) {

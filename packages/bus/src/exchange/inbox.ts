@@ -125,7 +125,8 @@ export function createInboxWriter({ connection, manager, client, stream, service
      */
     async readUsage() {
       const { state, config } = await manager.streams.info(stream, { subjects_filter: '>' });
-      const [events = 0, dead = 0] = [state.subjects?.[subjects.event], state.subjects?.[subjects.dead]];
+      const events = state.subjects?.[subjects.event] ?? 0;
+      const dead = state.subjects?.[subjects.dead] ?? 0;
       return {
         events,
         dead,

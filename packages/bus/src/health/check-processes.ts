@@ -96,7 +96,8 @@ export function checkClocks(
     vitals.flatMap(({ host, clock_ms }) => (clock_ms === undefined ? [] : [[host, clock_ms]])),
   );
   const sorted = [...clocks.values()].sort((a, b) => a - b);
-  const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  const low = sorted[(sorted.length - 1) >> 1] ?? 0;
+  const high = sorted[sorted.length >> 1] ?? 0;
   const median = Date.now() < (low + high) / 2 ? low : high;
   const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
   return Array.from(clocks).flatMap(([host, clockMs]): HealthFinding[] => {

@@ -220,10 +220,9 @@ async function printPullSummary(
   texts: ReadonlyMap<string, string | undefined>,
   clock: number,
 ) {
-  const listFiles = (isRemoved: boolean) =>
-    [...texts].flatMap(([file, text]) => ((text === undefined) === isRemoved ? file : [])).sort();
-  const written = listFiles(false);
-  const removed = listFiles(true);
+  const files = [...texts.keys()].sort();
+  const written = files.filter((file) => texts.get(file) !== undefined);
+  const removed = files.filter((file) => texts.get(file) === undefined);
   if (json) return await out.json(fromPlain({ clock: BigInt(clock), written, removed }));
   if (texts.size === 0) return await out.line('The files match the estate.');
   const rows = [...removed.map((file) => ['removed', file]), ...written.map((file) => ['wrote', file])];

@@ -78,8 +78,14 @@ export const auditReplayCommand = defineCommand({
     const giveUp = new AbortController();
     const stopSignal = AbortSignal.any([signal, giveUp.signal]);
     using progress = createProgress();
-    const counts = { matching: 0, filtered: 0, sent: 0, refused: 0, too_large: 0 };
-    const result = { ...counts, last: null as string | null };
+    const result = {
+      matching: 0,
+      filtered: 0,
+      sent: 0,
+      refused: 0,
+      too_large: 0,
+      last: null as string | null,
+    };
     const sendList = createListSender({
       post: poster.post,
       throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
@@ -143,12 +149,14 @@ export const auditReplayCommand = defineCommand({
 function parseSequenceRange(
   options: Record<'from-seq' | 'to-seq', string | undefined>,
 ): SequenceRange | undefined {
-  const [from, to] = (['from-seq', 'to-seq'] as const).map((name) => {
+  const parseSeqOption = (name: 'from-seq' | 'to-seq'): number | undefined => {
     const text = options[name];
     if (text === undefined) return undefined;
     if (!/^\d{1,15}$/u.test(text)) throw usageError(`--${name}: "${text}" is not a sequence number`);
     return Number(text);
-  });
+  };
+  const from = parseSeqOption('from-seq');
+  const to = parseSeqOption('to-seq');
   if (from === undefined && to === undefined) return undefined;
   const range = { from: from ?? 0, to: to ?? Number.MAX_SAFE_INTEGER };
   if (range.from > range.to) throw usageError('--from-seq is greater than --to-seq');
