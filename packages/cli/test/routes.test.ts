@@ -20,7 +20,7 @@ test('every user-facing operation is called by a command', () => {
   const workloadPermissions = new Set<string>(WORKLOAD_PERMISSIONS);
   const uncalled = OPERATIONS.filter(({ permission }) => !workloadPermissions.has(permission))
     .map(({ name }) => name)
-    // `Answer<'GET /x'>` is a type, not a call.
+    // `OperationResponse<'GET /x'>` is a type, not a call.
     .filter((name) => !new RegExp(`(?<!<)'${name}'`, 'u').test(sources));
   assert.deepEqual(uncalled, CONSOLE_OPERATIONS);
 });

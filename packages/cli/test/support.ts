@@ -26,7 +26,7 @@ const shouldRunStep = ({ readOnly, keystrokes, checkOutput, capture, after }: Cl
   !readOnly ||
   (keystrokes ?? checkOutput ?? capture ?? after) !== undefined;
 
-/** The state available to a step: names unique to its mode, and values kept by earlier steps. */
+/** The state available to a step: names unique to its mode, and values captured by earlier steps. */
 export type StepContext = {
   mode: StepMode;
   /** Returns a name that the other mode does not use. */

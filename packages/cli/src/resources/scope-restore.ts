@@ -64,7 +64,7 @@ function requestPage(
   return api().call('POST /scopes/restore', { body, headers });
 }
 
-/** Fetches every part of the preview and joins them. */
+/** Fetches every page of the preview and joins them. */
 async function readPreview(session: Session, body: RestoreRequest): Promise<RestorePage> {
   using progress = createProgress();
   const request = { ...body, dry_run: true };
@@ -80,7 +80,7 @@ async function readPreview(session: Session, body: RestoreRequest): Promise<Rest
 }
 
 /**
- * Restores one part at a time, passing along the previous part's ETag. On failure, prints how to resume and rethrows.
+ * Restores one page at a time, passing along the previous page's ETag. On failure, prints how to resume and rethrows.
  */
 async function restorePages(
   session: Session,

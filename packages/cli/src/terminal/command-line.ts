@@ -169,7 +169,7 @@ function addCommand(
     .exitOverride()
     .helpOption('-h, --help', 'show this help')
     .configureOutput(HELP_OUTPUT)
-    // Let refuseExtra handle extra arguments, because it suggests a fix and Commander only reports their number.
+    // Leave extra arguments to `assertNoExtraArguments`, because it suggests a fix and Commander only counts them.
     .allowExcessArguments();
   for (const [name, spec] of Object.entries(command.args)) {
     const dots = spec.repeat ? '...' : '';

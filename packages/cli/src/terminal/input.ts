@@ -76,7 +76,7 @@ const MAX_WARNINGS = 10;
 
 /**
  * Reads a pillar's value as an outline, and warns about anything that will not be stored as written.
- * @param mayBeEmpty only warn about empty input, because it replaces nothing
+ * @param allowEmpty only warn about empty input, because it replaces nothing
  * @throws ColonnadeError `misconfigured` if there is no input | `too_large` | `value_invalid` with the error's location
  */
 export async function readValue(

@@ -35,7 +35,7 @@ export function parseTimeOption(option: string, text: string | undefined, nowMs:
 }
 
 /**
- * Parses a clock value, or any time that timeOf accepts, into the form that the API expects.
+ * Parses a clock value, or any time that `parseTimeOption` accepts, into the form that the API expects.
  * @throws ColonnadeError `misconfigured`
  */
 export function parseClockOrTime(option: string, text: string): bigint | string {

@@ -12,7 +12,7 @@ const SECRET_KEYSTROKES = [
   { expect: 'again: ', send: `${SECRET}\r` },
 ];
 
-/** Builds the changes to preview, with one list item per line. */
+/** Writes the changes to preview, with one list item per line, and returns the path. */
 function writeChangesFile(context: StepContext): string {
   const target = '{op: set, tgt_type: collection, collection_id: shop, name';
   const file = path.join(context.dir, 'changes.yaml');

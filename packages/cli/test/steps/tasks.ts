@@ -5,7 +5,7 @@ import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
-/** Returns the path of a file shared by all modes. `prepareTaskFiles` creates these files. */
+/** Returns the path of one of `TASK_FILES`, which all modes share. */
 const getSharedPath = (context: StepContext, name: string) => path.join(context.dir, '..', name);
 
 export const TASK_FILES: Readonly<Record<string, string>> = {

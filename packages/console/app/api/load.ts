@@ -23,8 +23,8 @@ export function isTransient(error: unknown): boolean {
 }
 
 /**
- * Loads data when `queryKey` changes, after `refresh`, after a transient error, and every `pollIntervalMs` while the tab is
- * visible.
+ * Loads data when `queryKey` changes, after `refresh`, after a transient error, and every `pollIntervalMs` while the
+ * tab is visible.
  */
 export function useLoad<T>(
   read: (signal: AbortSignal) => Promise<T> | undefined,
@@ -57,8 +57,8 @@ export function useLoad<T>(
 }
 
 /**
- * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. It also stops
- * the polling, which would drop the later pages.
+ * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. It also
+ * stops the polling, which would drop the later pages.
  */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,

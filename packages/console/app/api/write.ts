@@ -20,11 +20,11 @@ export type WritePrompt = {
   schemaViolation?: string;
   /** The initial text of the reason field. */
   reason: string;
-  /** Calling this without a reply cancels the write. */
+  /** Calling this without a decision cancels the write. */
   settle: (decision?: WriteDecision) => void;
 };
 
-/** Writes that are waiting for the user's reply. */
+/** Writes that are waiting for the user's decision. */
 export const writePrompts = signal<readonly WritePrompt[]>([]);
 
 /** Thrown when a write becomes a proposal, so that callers don't continue as if it had been saved. */

@@ -13,7 +13,7 @@ type CodeEditorProps = {
   entry: EditorEntry;
   isSecret: boolean;
   takesFocus: boolean;
-  /** The lines that have a remark. */
+  /** The lines that have a diagnostic. */
   lines: number[];
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;

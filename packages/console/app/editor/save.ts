@@ -6,7 +6,7 @@ import { saveOutline, saveValue } from '../api/pillars.ts';
 /** An unsaved value and the version that it is meant to replace. */
 export type PendingChange = { pillar: PillarView; value: Value; asOutline?: { hidden: boolean } };
 
-/** @throws the errors of `write`; 412 if there is a newer version; 404 if the pillar was deleted */
+/** @throws the errors of `submitWrite`; 412 if there is a newer version; 404 if the pillar was deleted */
 export async function saveChange(
   { pillar, value, asOutline }: PendingChange,
   reason: string,

@@ -36,7 +36,7 @@ const SYNTAXES = { text: 'Text', yaml: 'YAML', json: 'JSON' };
 /** YAML is not offered, because it could treat parts of a masked password as syntax without the user noticing. */
 const SECRET_SYNTAXES = { text: 'Text', json: 'JSON' };
 
-/** The input for a value, with remarks below it. Text that is pasted or read from a file keeps its line endings. */
+/** The input for a value, with diagnostics below it. Text pasted or read from a file keeps its line endings. */
 export function ValueField({
   entry,
   isSecret,
