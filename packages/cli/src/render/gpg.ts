@@ -50,13 +50,10 @@ export async function createGpgEncryptor(
 /** Reads gpg's status lines, because its messages are translated and report an expired key as a missing one. */
 function describeFailure(recipient: string, stderr: string): string {
   const hasStatus = (status: string) => stderr.includes(`[GNUPG:] ${status} `);
-  if (!hasStatus('INV_RECP'))
-    return `gpg failed: ${
-      stderr
-        .match(/^gpg: .*/gmu)
-        ?.at(-1)
-        ?.slice(5) ?? 'it gave no reason'
-    }`;
+  if (!hasStatus('INV_RECP')) {
+    const lastMessage = stderr.match(/^gpg: .*/gmu)?.at(-1);
+    return `gpg failed: ${lastMessage?.slice('gpg: '.length) ?? 'it gave no reason'}`;
+  }
   if (hasStatus('INV_RECP 10'))
     return `gpg does not trust the key ${recipient}. Check that it is the master's key, then pass its full fingerprint to --gpg.`;
   if (!hasStatus('KEY_CONSIDERED'))

@@ -51,16 +51,14 @@ function buildRows(key: Key, omitsValues: boolean): Record<'path' | 'value' | 's
         ),
       )
       .join(' and ');
-  const notes = [
-    ...(overriddenOrigins.length === 0
-      ? []
-      : [`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`]),
-    ...(hidden
-      ? [
-          ` (hidden: ${isStopName(name) ? 'the minion gets a partial pillar' : 'available only through references'})`,
-        ]
-      : []),
-  ];
+  const notes: string[] = [];
+  if (overriddenOrigins.length > 0) notes.push(`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`);
+  if (hidden) {
+    const effect = isStopName(name)
+      ? 'the minion gets a partial pillar'
+      : 'available only through references';
+    notes.push(` (hidden: ${effect})`);
+  }
   return fields.map((field) => ({
     path: formatPath(name, field.path),
     value: omitsValues ? '' : purged ? '(purged)' : isStopName(name) ? '(stopped)' : formatFieldValue(field),

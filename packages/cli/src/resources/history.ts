@@ -213,20 +213,15 @@ export function formatDiffLines(diff: PillarDiff): string[] {
   if (before.clock === after.clock)
     return [`+++ ${formatVersion(after)}`, 'no other version to compare with'];
   const hasMarkers = before.hidden !== undefined || after.hidden !== undefined;
-  return [
-    `--- ${formatVersion(before)}`,
-    `+++ ${formatVersion(after)}`,
-    ...(before.pillarenv === after.pillarenv
-      ? []
-      : [`moved from ${formatTarget(before)} to ${formatTarget(after)}`]),
-    ...(Boolean(before.hidden) === Boolean(after.hidden) || value_changed === null || after.op === 'delete'
-      ? []
-      : [after.hidden ? 'it became hidden' : 'it became visible']),
-    ...(changes.length > 0
-      ? changes.flatMap((change) => formatChangeLines(change, hasMarkers))
-      : [after.op === 'delete' ? 'the pillar was deleted' : describeEmptyDiff(diff)]),
-    ...(changes_more ? ['… and more'] : []),
-  ];
+  const lines = [`--- ${formatVersion(before)}`, `+++ ${formatVersion(after)}`];
+  if (before.pillarenv !== after.pillarenv)
+    lines.push(`moved from ${formatTarget(before)} to ${formatTarget(after)}`);
+  if (Boolean(before.hidden) !== Boolean(after.hidden) && value_changed !== null && after.op !== 'delete')
+    lines.push(after.hidden ? 'it became hidden' : 'it became visible');
+  if (changes.length === 0)
+    lines.push(after.op === 'delete' ? 'the pillar was deleted' : describeEmptyDiff(diff));
+  const changeLines = changes.flatMap((change) => formatChangeLines(change, hasMarkers));
+  return [...lines, ...changeLines, ...(changes_more ? ['… and more'] : [])];
 }
 
 /** Sums up a diff that lists no changes. `value_changed` is also true for a secret that was only encrypted again. */

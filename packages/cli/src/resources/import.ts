@@ -181,7 +181,8 @@ export async function showImportReport(
     AFTER: ({ after, holds }) => (holds === undefined ? formatJsonCell(after) : `secret: ${holds}`),
   };
   // On a terminal, print problems below the table, which would truncate them. Scripts expect them in the table.
-  const [tableProblems, problemsBelowTable] = out.isTerminal ? [[], problems] : [problems, []];
+  const tableProblems = out.isTerminal ? [] : problems;
+  const problemsBelowTable = out.isTerminal ? problems : [];
   if (problemsBelowTable.length === 0 || report.diff.length > 0)
     await showTableIfAny<Row>(session, [...report.diff, ...tableProblems], columns);
   if (report.diff_more) out.note('… and more');

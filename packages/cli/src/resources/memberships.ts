@@ -275,9 +275,8 @@ async function writeAll(
 async function previewSample(session: Session, changes: readonly MembershipChange[]): Promise<void> {
   // Minions with the same collections usually get the same answer, so start with one of each kind.
   const kinds = Map.groupBy(changes, ({ master, before }) => `${master} ${before}`);
-  const orderedChanges = [
-    ...new Set([...[...kinds.values()].flatMap((kind) => kind.slice(0, 1)), ...changes]),
-  ];
+  const firstOfEachKind = [...kinds.values()].flatMap((kind) => kind.slice(0, 1));
+  const orderedChanges = [...new Set([...firstOfEachKind, ...changes])];
   const minionsByWarning = new Map<string, string[]>();
   let checkedCount = 0;
   let reason = `a dry run checks up to ${MAX_CHECKED}`;

@@ -34,18 +34,14 @@ const COLUMNS_WITH_STATE = {
   ...COLUMNS,
   STATE: 'state',
   'LAST REQUEST': 'last_request_at',
-  CAUSE: ({
-    error,
-    rejected_by_generation: rejectingGeneration,
-    lacks_generation: missingGeneration,
-  }: Minion) =>
-    error?.message ??
-    (rejectingGeneration
-      ? `rejected by generation ${rejectingGeneration}`
-      : missingGeneration
-        ? `lacks generation ${missingGeneration}`
-        : formatValue(undefined)),
+  CAUSE: (minion: Minion) => minion.error?.message ?? describeGenerationProblem(minion),
 } as const;
+
+function describeGenerationProblem({ rejected_by_generation, lacks_generation }: Minion): string {
+  if (rejected_by_generation) return `rejected by generation ${rejected_by_generation}`;
+  if (lacks_generation) return `lacks generation ${lacks_generation}`;
+  return formatValue(undefined);
+}
 
 /** Scripts compare the state, so only a terminal adds what became of the minion's key. */
 const TERMINAL_COLUMNS = {

@@ -201,10 +201,9 @@ function getHealthFields(
           .map(({ started_at }) => started_at)
           .sort()
           .at(-1);
-        return [
-          name,
-          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isHumanReadable ? `started ${formatAge(formatValue(since))}` : `since ${since}`}`,
-        ];
+        const countText = instances.length > 1 ? `${instances.length} processes, the newest ` : '';
+        const startText = isHumanReadable ? `started ${formatAge(formatValue(since))}` : `since ${since}`;
+        return [name, `${versions}, ${countText}${startText}`];
       },
     ),
     ...services

@@ -29,7 +29,8 @@ export async function toPerMinionValueError(
   const depth = keys.findIndex(
     (_, i) => getMarkerTag(findField(outline, keys.slice(0, i))?.value) === '!generate',
   );
-  const [outer, inner] = depth < 0 ? [keys, []] : [keys.slice(0, depth), keys.slice(depth)];
+  const outer = depth < 0 ? keys : keys.slice(0, depth);
+  const inner = keys.slice(outer.length);
   const outerField = findField(outline, outer);
   const perMinionMarker = listMarkers(outerField?.value ?? null).find(
     ({ tag, marker }) => tag === '!generate' && getGeneratedPillarName(marker) !== undefined,

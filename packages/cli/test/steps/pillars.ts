@@ -134,7 +134,7 @@ export const PILLAR_STEPS: readonly CliStep[] = [
       '--as',
       'yaml',
     ],
-    stdin: 'level: 0x1f\n'.replace('0x1f', '31'),
+    stdin: 'level: 31\n',
     keystrokes: [{ expect: '', send: 'level: 31\r\u0004' }],
     output: /-level = \{"level": 31\} in minion web-1/,
   },

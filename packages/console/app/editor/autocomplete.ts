@@ -44,7 +44,9 @@ export function createAutocomplete(getPaths: () => Promise<string[]>): Extension
 function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
   return async ({ state, pos }: CompletionContext) => {
     const before = state.sliceDoc(state.doc.lineAt(pos).from, pos);
-    const [tag, path, recipe] = [TAG, PATH, RECIPE].map((pattern) => pattern.exec(before)?.[1]);
+    const tag = TAG.exec(before)?.[1];
+    const path = PATH.exec(before)?.[1];
+    const recipe = RECIPE.exec(before)?.[1];
     const word = tag ?? path ?? recipe;
     if (word === undefined) return null;
     const options =

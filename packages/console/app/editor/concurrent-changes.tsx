@@ -14,7 +14,8 @@ export type PillarLocation = Pick<Draft, 'name' | 'pillarenv'>;
 
 /** Returns a phrase such as `moved from db to base`, or an empty string if the pillar was neither moved nor renamed. */
 export function describeMove(from: PillarLocation, to: PillarLocation): string {
-  const [oldScope, newScope] = [from, to].map(({ pillarenv }) => describeScope(pillarenv).name);
+  const oldScope = describeScope(from.pillarenv).name;
+  const newScope = describeScope(to.pillarenv).name;
   return [
     ...(from.pillarenv === to.pillarenv ? [] : [`moved from ${oldScope} to ${newScope}`]),
     ...(from.name === to.name ? [] : [`renamed from ${formatName(from.name)} to ${formatName(to.name)}`]),

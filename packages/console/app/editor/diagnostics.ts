@@ -72,10 +72,13 @@ export function findUnsealedFields(before: Value, after: Value): string[] {
 
 /** Returns the paths of generated values that would be lost. Moving a recipe to another path also loses its value. */
 function findDroppedRecipes(before: Value, after: Value): string[] {
-  const [oldPaths = [], newPaths = []] = [before, after].map((outline) =>
-    listMarkers(outline)
-      .filter(({ tag }) => tag === '!generate')
-      .map(({ path }) => describeFieldPath(path)),
-  );
+  const oldPaths = listRecipePaths(before);
+  const newPaths = listRecipePaths(after);
   return oldPaths.filter((path) => !newPaths.includes(path));
+}
+
+function listRecipePaths(outline: Value): string[] {
+  return listMarkers(outline)
+    .filter(({ tag }) => tag === '!generate')
+    .map(({ path }) => describeFieldPath(path));
 }

@@ -78,7 +78,9 @@ function hasOrderConflict(base: string[], mine: string[], theirs: string[]): boo
  * The remaining keys are inserted after their neighbors.
  */
 function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] {
-  const [leading, following] = isInSameOrder(base, mine) ? [theirs, mine] : [mine, theirs];
+  const isMineReordered = !isInSameOrder(base, mine);
+  const leading = isMineReordered ? mine : theirs;
+  const following = isMineReordered ? theirs : mine;
   const order = [...leading];
   let insertIndex = 0;
   for (const key of following) {

@@ -85,9 +85,9 @@ function deriveKeys(seed: string) {
   const curve = createECDH('prime256v1');
   curve.setPrivateKey(secret);
   const point = curve.getPublicKey();
-  const [d, x, y] = [secret, point.subarray(1, 33), point.subarray(33)].map((part) =>
-    part.toString('base64url'),
-  ) as [string, string, string];
+  const d = secret.toString('base64url');
+  const x = point.subarray(1, 33).toString('base64url');
+  const y = point.subarray(33).toString('base64url');
   const privateKey = createPrivateKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', d, x, y } });
   return {
     secret,
