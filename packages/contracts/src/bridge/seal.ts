@@ -44,7 +44,7 @@ export const BRIDGE_SUITE = new CipherSuite({
 /** The two keys that one worker of a master shares with the mergers. */
 export type SealKeys = { request: KeyObject; reply: KeyObject };
 
-/** The master's keys, plus the prefix (`start`) that begins each of its requests. */
+/** The master's keys, plus the prefix that begins each of its requests. */
 export type SenderSeal = SealKeys & { prefix: Buffer };
 
 /** The mergers' key pair, in base64. */

@@ -141,8 +141,8 @@ const MAX_QUOTED_KEY_CHARS = 64;
 const MAX_LISTED_PROBLEMS = 10;
 
 /**
- * Lists the invalid fields, and sets `field` to the first. The wording comes from the schema or from `defaultIssueMessage`, so
- * the only input that is echoed is the names of unknown fields.
+ * Lists the invalid fields, and sets `field` to the first. The wording comes from the schema or from
+ * `defaultIssueMessage`, so the only input that is echoed is the names of unknown fields.
  */
 function buildSchemaError(error: z.ZodError, tree: unknown): ColonnadeError {
   const issues = error.issues.slice(0, MAX_LISTED_PROBLEMS).flatMap((issue) => narrowUnion(issue, tree));

@@ -24,8 +24,8 @@ export function checkMergeOptions(pillar: { name: string; value: Value; isSecret
 export const DEFAULT_MERGE_KEY = '*';
 
 /**
- * Combines the values of MERGE_OPTIONS_PILLAR from a minion's scopes, and returns a function that looks up a name. The last
- * entry for that name wins, or else the last default.
+ * Combines the values of MERGE_OPTIONS_PILLAR from a minion's scopes, and returns a function that looks up a name.
+ * The last entry for that name wins, or else the last default.
  * @throws ColonnadeError `value_invalid`
  */
 export function readMergeOptions(values: readonly Value[]): (name: string) => MergeStrategy | undefined {

@@ -2,7 +2,7 @@ import { ValueError } from '@colonnade/value';
 import { type PillarReference, parseReference } from '@colonnade/value/outline';
 import { z } from 'zod';
 
-/** One side of a `moved` entry. `scope` is written as `nameScope` does, and `target` is missing for a collection. */
+/** One side of a `moved` entry. `scope` is as `formatFileScope` writes it, and `target` is missing for a collection. */
 export type MovedAddress = { scope: string; target: PillarReference | undefined };
 
 const ADDRESS_PATTERN = /^(base|(?:env|collection) \S+|minion \S+\/\S+)(?: (.+))?$/u;

@@ -24,7 +24,7 @@ function canCreateAtTopLevel(tree: CollectionsById): boolean {
 
 type Props = { tree: CollectionsById; initialParent: string | undefined; onClose: () => void };
 
-/** Creates a collection and opens it. `initialParent` is the initially selected parent. */
+/** Creates a collection and opens it. */
 export function CreateCollection({ tree, initialParent, onClose }: Props) {
   const parents = useMemo(
     () => [...(canCreateAtTopLevel(tree) ? [null] : []), ...listAllowedParents(tree)],
