@@ -67,8 +67,16 @@ export const zCollectionPage = pageSchema(zCollectionView);
 
 /** The fields that a rule can test: a minion's identity and its inventory. */
 export const RULE_FIELDS = [
-  ...(['minion_id', 'master', 'hostname', 'os.name', 'os.version', 'os.service_pack', 'os.string'] as const),
-  ...(['ips', 'agent_type', 'roles'] as const),
+  'minion_id',
+  'master',
+  'hostname',
+  'os.name',
+  'os.version',
+  'os.service_pack',
+  'os.string',
+  'ips',
+  'agent_type',
+  'roles',
 ] as const;
 
 const PROPERTY_PATTERN = /^properties(\.[^.\u0000-\u001f]{1,128}){1,8}$/u;

@@ -117,8 +117,15 @@ export const zSchemaRecord = zSchemaRequirements.extend({
 export const zBulkRecord = z.discriminatedUnion(
   'kind',
   [
-    ...([zEstateRecord, zCollectionRecord, zMasterRecord, zMinionRecord] as const),
-    ...([zInventoryRecord, zTemplateRecord, zTaskRecord, zServiceRecord, zPillarRecord] as const),
+    zEstateRecord,
+    zCollectionRecord,
+    zMasterRecord,
+    zMinionRecord,
+    zInventoryRecord,
+    zTemplateRecord,
+    zTaskRecord,
+    zServiceRecord,
+    zPillarRecord,
     zSchemaRecord,
   ],
   'must be estate, collection, master, minion, inventory, template, task, service, schema or pillar',

@@ -58,18 +58,17 @@ export function listFoldersToRestore(
   const buildLogFolder = (host: string, file: string, subpath?: string) =>
     buildStateFolder(site, { part: 'audit-sink', host }, file, subpath);
   const [host = ''] = listHosts(site, 'hook-runner');
-  return [
-    buildLogFolder(primaryHost, PRIMARY_LOG_ARCHIVE),
-    ...(copyHost === undefined
-      ? []
-      : [buildLogFolder(copyHost, COPY_LOG_ARCHIVE in files ? COPY_LOG_ARCHIVE : PRIMARY_LOG_ARCHIVE)]),
+  const folders = [buildLogFolder(primaryHost, PRIMARY_LOG_ARCHIVE)];
+  if (copyHost !== undefined) {
+    const archive = COPY_LOG_ARCHIVE in files ? COPY_LOG_ARCHIVE : PRIMARY_LOG_ARCHIVE;
+    folders.push(buildLogFolder(copyHost, archive));
+  } else if (!(PRIMARY_LOG_ARCHIVE in files)) {
     // The second log cannot replace a missing first log, because it does not match the anchors. Keep its records in
     // `earlier` instead.
-    ...(copyHost === undefined && !(PRIMARY_LOG_ARCHIVE in files)
-      ? [buildLogFolder(primaryHost, COPY_LOG_ARCHIVE, '/earlier')]
-      : []),
-    buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE),
-  ].filter(({ file }) => file in files);
+    folders.push(buildLogFolder(primaryHost, COPY_LOG_ARCHIVE, '/earlier'));
+  }
+  folders.push(buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE));
+  return folders.filter(({ file }) => file in files);
 }
 
 /** Returns warnings about what a backup lacks because a host was unreachable. */

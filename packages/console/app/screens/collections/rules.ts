@@ -60,7 +60,8 @@ export function describeRule(rule: CollectionRule, isInner = false): string {
     return `${escapeInvisible(rule.field)} ${OPERATOR_LABELS[rule.op]} ${values.join(', ')}`.trimEnd();
   }
   if ('not' in rule) return `not (${describeRule(rule.not)})`;
-  const [subrules, separator] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
+  const subrules = 'all' in rule ? rule.all : rule.any;
+  const separator = 'all' in rule ? ' and ' : ' or ';
   const text = subrules.map((part) => describeRule(part, true)).join(separator);
   return isInner && subrules.length > 1 ? `(${text})` : text;
 }

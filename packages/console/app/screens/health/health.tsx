@@ -13,9 +13,8 @@ import { Timeline } from './timeline.tsx';
 export function describeHealth(report: HealthReport | undefined): string | undefined {
   if (report === undefined) return undefined;
   const count = report.problems.length;
-  return (
-    ['Nothing needs attention', 'One problem needs attention'][count] ?? `${count} problems need attention`
-  );
+  if (count === 0) return 'Nothing needs attention';
+  return count === 1 ? 'One problem needs attention' : `${count} problems need attention`;
 }
 
 /** The Health view: summary figures, current problems, and a timeline of the last day and the next 90 days. */

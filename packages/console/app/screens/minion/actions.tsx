@@ -65,7 +65,8 @@ function planUndo(
   versions: PillarVersionView[],
 ): RestoreRequest | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
-  const [current, desired] = change ? [change, change.previous] : [versions[index], versions[index + 1]];
+  const current = change ?? versions[index];
+  const desired = change ? change.previous : versions[index + 1];
   const pid = (change ?? layers[0])?.pid;
   if (!pid || current === undefined || current.op === 'move') return undefined;
   const inherited = isMerged ? undefined : layers.find((layer) => layer.pid !== pid);

@@ -91,14 +91,13 @@ function NoKeys() {
 
 /** Groups the rows: changed pillars first, then the other pillars, then rules, directives and techniques. */
 function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
-  const [changedHeading, unchangedHeading] = (
-    {
-      none: ['', 'Pillars'],
-      fresh: [`Changed in ${span}`, 'As before'],
-      past: ['Differs from now', 'Same as now'],
-      draft: ['Would change', 'Would not change'],
-    } as const
-  )[rows[0]?.tone ?? 'none'];
+  const headingsByTone = {
+    none: ['', 'Pillars'],
+    fresh: [`Changed in ${span}`, 'As before'],
+    past: ['Differs from now', 'Same as now'],
+    draft: ['Would change', 'Would not change'],
+  } as const;
+  const [changedHeading, unchangedHeading] = headingsByTone[rows[0]?.tone ?? 'none'];
   const groups = Map.groupBy(rows, (row) =>
     row.tone ? changedHeading : isDefinition(row) ? DEFINITIONS_HEADING : unchangedHeading,
   );

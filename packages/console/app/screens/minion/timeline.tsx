@@ -25,7 +25,10 @@ export function MinionTimeline({ changes, span, isPreview }: MinionTimelineProps
   const previousStop = stops.find((stop) => stop < atMs);
   const goBack = () => previousStop !== undefined && showTime(previousStop);
   const goForward = () => showTime(stops.findLast((stop) => stop > atMs));
-  useShortcuts(({ key }) => (key === '[' && goBack()) || (key === ']' && goForward()));
+  useShortcuts(({ key }) => {
+    if (key === '[') goBack();
+    else if (key === ']') goForward();
+  });
   return (
     <div class={at === undefined ? 'rail' : 'rail then'}>
       <select

@@ -16,10 +16,11 @@ export function comparePillars(
 ): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
   const oldPillars = indexDelivered(before);
   const newPillars = indexDelivered(after);
-  const sides = [indexByName(before), indexByName(after)] as const;
+  const allOldPillars = indexByName(before);
+  const allNewPillars = indexByName(after);
   const hasOriginChanges =
     before.length !== after.length ||
-    after.some((pillar) => getOriginKey(pillar) !== getOriginKey(sides[0].get(pillar.name)));
+    after.some((pillar) => getOriginKey(pillar) !== getOriginKey(allOldPillars.get(pillar.name)));
   /**
    * Without values, the targets of references are unknown, so any pillar with an outline may change when another pillar
    * does.
@@ -30,7 +31,7 @@ export function comparePillars(
         getOriginKey(oldPillar) === getOriginKey(newPillar) &&
         !(hasOriginChanges && newPillar.hidden !== undefined)
       );
-    return isSameValue(toComparable(oldPillar, sides[0]), toComparable(newPillar, sides[1]));
+    return isSameValue(toComparable(oldPillar, allOldPillars), toComparable(newPillar, allNewPillars));
   };
   const pairs = [...new Set([...oldPillars.keys(), ...newPillars.keys()])].map((name) => ({
     name,

@@ -78,9 +78,8 @@ function ChangedRecord({ change, sides }: RecordRow) {
 }
 
 function Values({ before, after }: ChangeSides) {
-  const [oldSide, newSide] = [before, after].map((outline) =>
-    outline === undefined ? undefined : { outline },
-  );
+  const oldSide = before === undefined ? undefined : { outline: before };
+  const newSide = after === undefined ? undefined : { outline: after };
   return <ValueDiff before={oldSide} after={newSide} />;
 }
 
