@@ -8,7 +8,7 @@ import { runOnHost } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
 import { CONFIG_ROOT } from './parts.ts';
 
-/** `isOperatorSupplied` marks a file that the operator supplied, which `deploy` cannot renew. */
+/** `deploy` cannot renew a file that the operator supplied. */
 export type CertificateFile = { name: string; pem: string; isOperatorSupplied?: boolean };
 
 const DAY_MS = 86_400_000;

@@ -32,7 +32,7 @@ export function extractOperatorFiles({
     (part === 'hook-runner' && /^hook-\d+$/u.test(file)) ||
     (isCredentialFile(part, file) && !isOperatorSupplied(file)) ||
     files.start?.includes(`=${getConfigDir(part)}/${file}\n`);
-  // An interrupted write leaves a draft whose name ends with a number.
+  // An interrupted write leaves a temporary file whose name ends with a number.
   const operatorFiles = Object.entries(files).filter(([file]) => !isGenerated(file.replace(/\.\d+$/u, '')));
   return new Map<string, OperatorFile>([
     ...operatorFiles.map(

@@ -32,7 +32,7 @@ export function warnAboutRejectedCa(site: Installation): void {
     );
 }
 
-/** @param file the file to blame for faults of the server's certificate or its intermediates */
+/** @param file the file to blame for problems with the server's certificate or its intermediates */
 function findChainProblems(secrets: SecretsFolder, file: string, pem: string | undefined): string[] {
   if (pem === undefined) return [];
   const trustArgs = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];

@@ -48,7 +48,7 @@ export type PillarTarget =
 
 /**
  * Adds one record for each key of `pillars`.
- * @param options `sealed` collects the globs that matched
+ * @param options `matchedSecretGlobs` collects the globs that matched
  */
 export function addPillars(
   records: BulkRecord[],

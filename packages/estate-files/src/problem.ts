@@ -9,7 +9,7 @@ export type FileWarning = {
   file: string;
   line?: number;
   reason: string;
-  /** Set if the note is about a scalar that is stored differently from how it is written. */
+  /** Set if the warning is about a scalar that is stored differently from how it is written. */
   respelling?: Respelling;
 };
 

@@ -6,7 +6,7 @@ import type { FileProblem } from './problem.ts';
 export type TopEntry = { match: string; names: readonly string[] } & (
   | { kind: 'root' }
   | { kind: 'minions'; ids: readonly string[] }
-  /** `takes` tests whether the target matches a minion. It is undefined if the minion's ID alone can't decide that. */
+  /** `matchesMinion` is undefined if a minion's ID alone can't decide whether the target matches. */
   | { kind: 'collection'; id: string; matchesMinion: ((minion: string) => boolean) | undefined }
 );
 

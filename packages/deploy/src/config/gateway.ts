@@ -37,7 +37,7 @@ export function listGatewayEndpoints({ config, ports }: Installation): GatewayEn
   });
 }
 
-/** The pods behind an entrance. Each has a Service of the same name, whose address outlives the pod. */
+/** The pods behind an endpoint. Each has a Service of the same name, whose address outlives the pod. */
 export const listBackendPods = (site: Installation, { part }: GatewayEndpoint): string[] =>
   listHosts(site, part).map((_, index) => `${part}-${index}`);
 

@@ -19,7 +19,7 @@ export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
 /** Exists only while the regular check of the TPM is failing, and holds the cause. */
 export const TPM_FAILURE_FILE = '/run/colonnade-tpm-check/fault';
 
-/** crypto-kms sets RETRY_EXIT_CODE only for its regular checks, so a reported fault never keeps it from starting. */
+/** crypto-kms sets RETRY_EXIT_CODE only for its regular checks, so a reported failure never keeps it from starting. */
 const REPORT_TPM_FAILURE_SCRIPT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAILURE_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
 
 const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;

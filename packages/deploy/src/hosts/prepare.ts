@@ -82,8 +82,8 @@ export async function prepareHosts(site: Installation, release: Release): Promis
 }
 
 /**
- * Marks only the hosts that have no mark yet. Existing marks stay, so that the operator can still go back to the old
- * root key.
+ * Marks only the hosts that have no marker yet. Existing markers stay, so that the operator can still go back to the
+ * old root key.
  */
 export const markNewHosts = (site: Installation): Promise<void> =>
   writeMarkers(site, `[ -e ${MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
@@ -93,7 +93,7 @@ async function writeMarkers(site: Installation, script: string): Promise<void> {
   await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script, text)));
 }
 
-/** Whether a mark was written with the root key of these secrets. */
+/** Whether a marker was written with the root key of these secrets. */
 export function isOwnMarker(site: Installation, marker: string): boolean {
   return listRootKeyIds(site).some((id) => id === marker.split('\n')[0]);
 }

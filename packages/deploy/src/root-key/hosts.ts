@@ -68,7 +68,7 @@ export function adviseOnUnwrap({ config, recoveryKey }: Installation): string {
 }
 
 /**
- * Returns a script that prints each key's `digest`, followed by any warning from its command. Because printf is a shell
+ * Returns a script that prints each key's digest, followed by any warning from its command. Because printf is a shell
  * builtin, the key never appears in a process's arguments.
  */
 export function buildUnwrapTrialScript(site: Installation): string {

@@ -61,7 +61,7 @@ export const listRootKeyIds = (site: Installation): string[] =>
 
 /**
  * The digest of the root key.
- * @throws any error from `findKeyId` or `Secrets.rootKey`
+ * @throws any error from `findKeyId` or `SecretsFolder.rootKey`
  */
 export const getRootKeyId = (site: Installation): string =>
   findKeyId(site, 'root-key') ?? computeDigest(site.secrets.rootKey());
@@ -82,7 +82,7 @@ export function loadRootKey(site: Installation, name: RootKeyName): string | und
 
 /**
  * Returns both keys, for a test restore.
- * @throws any error from `loadRootKey` or `Secrets.rootKey`
+ * @throws any error from `loadRootKey` or `SecretsFolder.rootKey`
  */
 export const loadRootKeys = (site: Installation) => ({
   key: loadRootKey(site, 'root-key') ?? site.secrets.rootKey(),

@@ -5,9 +5,12 @@ import type { FileMap } from '../text.ts';
 /** A trial keeps its files in this in-memory folder. Its `config` subfolder replaces the part's own. */
 export const TRIAL_DIR = '/run/colonnade-trial';
 
-/** Starts and stops the parts on a host. Most methods return shell commands, and each `name` comes from `nameOf`. */
+/**
+ * Starts and stops the parts on a host. Most methods return shell commands, and each `name` comes from
+ * `getInstanceName`.
+ */
 export type HostRuntime = {
-  /** The files that describe a process, by absolute path. `code` is the folder of the release. */
+  /** The files that describe a process, by absolute path. */
   files(process: Omit<Instance, 'host'>, code: string): FileMap;
   /**
    * The portion of those files that applies to this process, if they also describe others. The process restarts when

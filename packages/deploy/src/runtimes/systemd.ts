@@ -83,7 +83,7 @@ function renderDeviceSettings(site: Installation, part: Part): string {
   return ['DevicePolicy=closed', ...allowed.map((device) => `DeviceAllow=${device} rw`), ...loads].join('\n');
 }
 
-/** Only root can decrypt a credential, so this unit tests the TPM and leaves any fault for crypto-kms to report. */
+/** Only root can decrypt a credential, so this unit tests the TPM and leaves any failure for crypto-kms to report. */
 function renderTpmCheckUnit(site: Installation): string {
   const decrypt = `systemd-creds decrypt ${TPM_DIR}/${getTpmFileName(site, 'root-key')} - 2>&1 >/dev/null`;
   const report = `echo "the TPM cannot decrypt the root key: $$errors" >${TPM_FAILURE_FILE}`;

@@ -12,7 +12,7 @@ const DOCUMENT_BYTES = 16 * 1024 * 1024;
 
 /**
  * @param role the privileges to warn about. Their lack is not an error, because earlier releases' roles still work
- * @throws ColonnadeError `misconfigured` with every fault; or the driver's error
+ * @throws ColonnadeError `misconfigured` with every problem; or the driver's error
  */
 export async function checkServer(db: Db, options: MongoOptions, role?: RoleCommand): Promise<void> {
   // The driver connects automatically only once, so it would stay closed if the server was down at first use.

@@ -8,7 +8,7 @@ import type { RoleCommand } from './roles.ts';
 export type MongoInspection = {
   /** The user's roles, as `DATABASE.ROLE`. */
   roles: string[];
-  /** The wanted privileges that the user does not have, such as `insert on pillars`. */
+  /** The required privileges that the user does not have, such as `insert on pillars`. */
   lacks: string[];
   /** Whether the database holds an estate. False after an interrupted copy, or if the user lacks privileges. */
   hasEstate: boolean;

@@ -46,7 +46,7 @@ export function createTransaction(group: TransactionGroup): Transaction {
       const storedTick = Long.fromNumber(tick);
       const claims = getClaimsToStore(basis);
       if (claims.length > 0) group.clock = { ...group.clock, ...updateClaimMarks(group.clock, claims, tick) };
-      // A list this long would be reported as `baseRows` anyway, and might not fit in one document.
+      // A list this long would be reported as `all` anyway, and might not fit in one document.
       if (changedKeys.size > MAX_CHANGED_KEYS) group.clock = { ...group.clock, changesFloor: tick };
       else if (changedKeys.size + claims.length > 0)
         appended.changes.push({
