@@ -194,28 +194,24 @@ export function buildConfirmationPrompt({
   mastersLosingKey,
   interruptedServers,
 }: DeploymentPlan): string | undefined {
-  const steps = [
-    ...(replaced.length > 0
-      ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
-      : []),
-    ...(droppedHosts.length > 0 ? [`stop ${droppedHosts.join(', ')} and delete Colonnade there`] : []),
-    ...(abandonedLogs.length > 0
-      ? [`leave the audit records on ${abandonedLogs.join(', ')} out of searches and backups`]
-      : []),
-    ...(mastersLosingTrust.length > 0
-      ? [`give Redis a certificate that ${mastersLosingTrust.join(', ')} cannot check without the new ca.crt`]
-      : []),
-    ...(mastersLosingKey.length > 0
-      ? [
-          `drop a bridge key that ${mastersLosingKey.join(', ')} may still need to get pillars (update the masters first)`,
-        ]
-      : []),
-    ...(interruptedServers.length > 0
-      ? [
-          `restart ${interruptedServers.join(', ')} while a host is missing, which interrupts the installation`,
-        ]
-      : []),
-  ];
+  const steps: string[] = [];
+  if (replaced.length > 0)
+    steps.push(`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`);
+  if (droppedHosts.length > 0) steps.push(`stop ${droppedHosts.join(', ')} and delete Colonnade there`);
+  if (abandonedLogs.length > 0)
+    steps.push(`leave the audit records on ${abandonedLogs.join(', ')} out of searches and backups`);
+  if (mastersLosingTrust.length > 0)
+    steps.push(
+      `give Redis a certificate that ${mastersLosingTrust.join(', ')} cannot check without the new ca.crt`,
+    );
+  if (mastersLosingKey.length > 0)
+    steps.push(
+      `drop a bridge key that ${mastersLosingKey.join(', ')} may still need to get pillars (update the masters first)`,
+    );
+  if (interruptedServers.length > 0)
+    steps.push(
+      `restart ${interruptedServers.join(', ')} while a host is missing, which interrupts the installation`,
+    );
   return steps.length > 0 ? steps.join(', and ') : undefined;
 }
 

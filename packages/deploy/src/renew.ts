@@ -34,7 +34,8 @@ export function requireRenewable(
     }
     // Allowed even if unused, because an installation has no admin token once it is retired.
     if (name === 'admin-token') continue;
-    const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
+    const routePrefix = /^(?:exchange-)?route(?=-)/u.exec(name)?.[0];
+    const signer = routePrefix === undefined ? 'ca.key' : `${routePrefix}s-ca.key`;
     if (/\.(?:key|crt)$/u.test(name) && !isCaFile(name) && !secrets.has(signer) && !renewed.includes(signer))
       throw createRefusal(`${signer} is not there, so no certificate can be issued`);
     if (!used.includes(isCaFile(name) ? name.replace(/key$/u, 'crt') : name))

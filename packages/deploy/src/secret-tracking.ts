@@ -29,9 +29,9 @@ export function assertRootKeyNotLost(site: Installation, wasWritten: boolean): v
   if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
   const key = site.config.root_key === undefined ? 'root-key' : 'root-key.age';
-  const [missing, kind] = existsSync(secrets.path(''))
-    ? [secrets.path(key), 'file']
-    : [`the folder ${secrets.path('')}`, 'folder'];
+  const hasFolder = existsSync(secrets.path(''));
+  const missing = hasFolder ? secrets.path(key) : `the folder ${secrets.path('')}`;
+  const kind = hasFolder ? 'file' : 'folder';
   throw new ColonnadeError(
     'misconfigured',
     `nothing was written: ${missing} is missing, and a new root key could not decrypt any secret. Restore the ${kind}. For a new installation, start in an empty folder`,

@@ -12,9 +12,8 @@ export function checkAuditRoles(site: Installation, installed: readonly Installe
   for (const { host, files } of installed.filter(({ part }) => part === 'audit-sink')) {
     const isCopy = files.start?.includes("AUDIT_LOG_COPY='true'");
     if (desiredHosts[isCopy ? 0 : 1] !== host) continue;
-    const [role, position] = isCopy
-      ? ['the copy of the audit log', 'second']
-      : ['the first audit log', 'first'];
+    const role = isCopy ? 'the copy of the audit log' : 'the first audit log';
+    const position = isCopy ? 'second' : 'first';
     throw new ColonnadeError(
       'misconfigured',
       `nothing was changed: ${host} writes ${role}, and the two logs cannot swap roles. List ${host} ${position} in instances.audit-sink`,

@@ -44,7 +44,8 @@ export const isRotationRequested = (site: Installation): boolean =>
  */
 export function findKeyId({ secrets, decryptedKeys }: Installation, name: RootKeyName): string | undefined {
   const keys = [secrets.find(name), decryptedKeys.get(name)].filter((key) => key !== undefined);
-  const [id, other] = new Set([secrets.find(`${name}.id`) ?? [], keys.map(computeDigest)].flat());
+  const ids = [secrets.find(`${name}.id`), ...keys.map(computeDigest)];
+  const [id, other] = new Set(ids.filter((candidate) => candidate !== undefined));
   if (other === undefined) return id;
   throw new ColonnadeError(
     'misconfigured',

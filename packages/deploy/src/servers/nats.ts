@@ -108,10 +108,11 @@ export async function removePeer(
   lost: string,
   spare: string,
 ): Promise<void> {
-  const [seed, user] =
+  const seed =
     part === 'nats'
-      ? [Buffer.from(site.secrets.nkey(PEERS_USER).seed), PEERS_USER]
-      : [exchangeUser(site.secrets.get('exchange-key'), 'SYS').getSeed(), 'pillar-api'];
+      ? Buffer.from(site.secrets.nkey(PEERS_USER).seed)
+      : exchangeUser(site.secrets.get('exchange-key'), 'SYS').getSeed();
+  const user = part === 'nats' ? PEERS_USER : 'pillar-api';
   await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), spare);
   // Connect to the spare, which is the only server sure to have this user's current permissions.
   const nats = await connect({

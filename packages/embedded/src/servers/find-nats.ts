@@ -136,12 +136,10 @@ export async function compileNatsServer(dir: string, env: NodeJS.ProcessEnv): Pr
   // Go refuses to put a cross-compiled program in GOBIN, so give it a temporary GOPATH but keep the module cache.
   const GOMODCACHE = (await runCommand(go, ['env', 'GOMODCACHE'], { env })).trim();
   const GOPATH = path.join(dir, 'go');
-  const [host, target] = await Promise.all(
-    [
-      ['GOHOSTOS', 'GOHOSTARCH'],
-      ['GOOS', 'GOARCH'],
-    ].map((names) => runCommand(go, ['env', ...names], { env })),
-  );
+  const [host, target] = await Promise.all([
+    runCommand(go, ['env', 'GOHOSTOS', 'GOHOSTARCH'], { env }),
+    runCommand(go, ['env', 'GOOS', 'GOARCH'], { env }),
+  ]);
   await runCommand(go, ['install', '-trimpath', '-ldflags=-s -w', goPackage], {
     env: {
       ...env,

@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { holdPort } from './hold-port.ts';
 
-/** This range is above MongoDB's ports, and below both Kubernetes node ports and the system's ephemeral ports. */
+// This range is above MongoDB's ports, and below both Kubernetes node ports and the system's ephemeral ports.
 const FIRST_PORT = 28_100;
 const LAST_PORT = 30_000;
+
 const MAX_ATTEMPTS = 1000;
 const HOST = '127.0.0.1';
 

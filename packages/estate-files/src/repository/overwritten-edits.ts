@@ -30,9 +30,9 @@ function wouldOverwrite([applied, current, pulled]: Versions<Value>, exceptSeale
     return current.some((item, i) =>
       wouldOverwrite([Array.isArray(applied) ? applied[i] : undefined, item, pulled[i]], exceptSealed),
     );
-  const [before = new Map<string, Value>(), now, after] = [applied, current, pulled].map((version) =>
-    toMemberMap(version),
-  );
+  const before = toMemberMap(applied) ?? new Map<string, Value>();
+  const now = toMemberMap(current);
+  const after = toMemberMap(pulled);
   if (now === undefined || after === undefined) return true;
   if (isReordered(now, before) && isReordered(now, after)) return true;
   return [...new Set([...now.keys(), ...after.keys()])].some((key) =>

@@ -3,18 +3,16 @@ import { RECORD_TABLES } from '../records/records.ts';
 /** The names that the code uses for the estate's collections. */
 export const TABLE_KEYS = [
   ...RECORD_TABLES,
-  ...([
-    'pillars',
-    'versions',
-    'outbox',
-    'changes',
-    'answers',
-    'leases',
-    'writers',
-    'meta',
-    'imports',
-  ] as const),
-];
+  'pillars',
+  'versions',
+  'outbox',
+  'changes',
+  'answers',
+  'leases',
+  'writers',
+  'meta',
+  'imports',
+] as const;
 
 /** The evidence about minions. 0.4.0's role doesn't cover these collections, so everything else must work without them. */
 export const EVIDENCE_TABLES = ['minion_states', 'reports'] as const;

@@ -47,9 +47,8 @@ export function readTlsFiles(files: TlsFiles): {
 }
 
 function read({ caFile, certificateKeyFile }: TlsFiles): TlsMaterial {
-  const [ca, pair] = [caFile, certificateKeyFile].map((file) =>
-    file === undefined ? [] : [readFileSync(file)],
-  ) as [Buffer[], Buffer[]];
+  const ca = caFile === undefined ? [] : [readFileSync(caFile)];
+  const pair = certificateKeyFile === undefined ? [] : [readFileSync(certificateKeyFile)];
   for (const pem of ca) assertValidCaBundle(pem.toString('latin1'));
   // Throws if the certificate is invalid or the key does not match it.
   createSecureContext({ cert: pair, key: pair });

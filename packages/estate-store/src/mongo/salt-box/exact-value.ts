@@ -33,8 +33,10 @@ function readElement(bytes: Buffer, { type, offset, length }: Element): Value | 
       return BigInt(bytes.readInt32LE(offset));
     case BSONType.long:
       return bytes.readBigInt64LE(offset);
-    case BSONType.double:
-      return [bytes.readDoubleLE(offset)].find(Number.isFinite);
+    case BSONType.double: {
+      const double = bytes.readDoubleLE(offset);
+      return Number.isFinite(double) ? double : undefined;
+    }
     case BSONType.string:
       // Skip the length prefix and the terminating zero byte.
       return bytes.toString('utf8', offset + 4, offset + length - 1);
