@@ -22,7 +22,7 @@ export type Retention = {
   /** The number of newest versions to keep, including the current one. Undefined keeps all. */
   keep: number | undefined;
   /**
-   * Versions replaced before this time (epoch ms) are removed, as are older deleted pillars and former records.
+   * Versions replaced before this time (epoch ms) are removed, as are older deleted pillars and previous states.
    * Undefined means no age limit.
    */
   beforeMs: number | undefined;
@@ -64,7 +64,7 @@ export interface HistoryStore {
   ): Promise<{ clock: Clock; tick: number | undefined }>;
   /**
    * Returns the past and current states of a minion, collection or master, oldest first. Earlier releases did not save
-   * former records, so there can be gaps between states.
+   * previous states, so there can be gaps.
    * @param key an ID, or `master/id`
    */
   readStates<T extends keyof RecordsWithHistory>(

@@ -114,8 +114,8 @@ export interface EstateStore
   /** Stores evidence about minions, without advancing the clock. */
   recordMinionEvidence(evidence: MinionEvidence): Promise<void>;
   /**
-   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `recordMinionEvidence` fails
-   * with `unavailable`. Stores without roles omit this method.
+   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and
+   * `recordMinionEvidence` fails with `unavailable`. Stores without roles omit this method.
    */
   canStoreEvidence?(): Promise<boolean>;
   findSavedResponse(

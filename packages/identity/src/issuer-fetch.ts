@@ -27,7 +27,7 @@ export function sanitizeIssuerText(text: string): string {
 
 /**
  * Fetches a JSON document.
- * @param description describes the expected document, such as `a key set`
+ * @param description the expected document, such as `a key set`
  * @throws Error that names the URL and the cause. For a status other than 200, its `cause` is the response
  */
 export async function fetchJson<T>(

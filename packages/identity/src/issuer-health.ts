@@ -7,7 +7,7 @@ import { fetchOidcDiscovery, getErrorMessage } from './oidc-discovery.ts';
 
 type Issuers = Pick<SignInSettings, 'people' | 'ci'>;
 
-/** The result of the last check of each issuer: its fault, or undefined if it works. */
+/** The result of the last check of each issuer: its problem, or undefined if it works. */
 export type IssuerProblems = Map<string, string | undefined>;
 
 const RESULT_TTL_MS = 5000;

@@ -33,7 +33,7 @@ export type TokenWording = {
 
 /**
  * Verifies the signature, expiry and given claims of a third-party token.
- * @throws ColonnadeError `unauthorized`, or `issuerUnavailableError` if the issuer's keys cannot be fetched
+ * @throws ColonnadeError `unauthorized`, or `unavailable` if the issuer's keys cannot be fetched
  */
 export async function verifyIssuerToken(
   token: string,

@@ -50,7 +50,7 @@ export type LoggedClaims = { subject?: string; groups?: string[]; groupCount?: n
 
 /**
  * @param rule the name of a CI rule; null for a person's ID token
- * @param seen filled in during the check, so that the caller can log a refusal
+ * @param loggedClaims filled in during the check, so that the caller can log a refusal
  * @throws ColonnadeError `unauthorized`, `forbidden` (a person without a role), `conflict` (not set up), or
  * `unavailable` (the issuer's keys or its UserInfo endpoint)
  */

@@ -89,7 +89,7 @@ export type MasterCredential = {
  * Creates a verifier for a master's credential: either a token that an admin created, or the identity of an enrolled
  * host, whose `sid` takes the place of `jti`. The caller must check that the master is allowed and that the credential
  * hasn't been revoked.
- * @param parts.findKey looks up the public keys for admin-created tokens
+ * @param deps.findKey looks up the public keys for admin-created tokens
  * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `verifyWorkload` throw
  */
 export function createMasterVerifier(deps: {

@@ -96,7 +96,7 @@ export const MAX_NOTICE_MS = 3_600_000;
 /**
  * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
  * exactly one creates it.
- * @throws ColonnadeError `misconfigured` for the wrong root key, a corrupt file, or a `initialKek` key that doesn't match
+ * @throws ColonnadeError `misconfigured` for the wrong root key, a corrupt file, or an `initialKek` that doesn't match
  */
 export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const { state, name, prepublishMs, nowMs = Date.now } = options;

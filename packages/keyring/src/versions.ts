@@ -52,7 +52,6 @@ export type KeyState = (typeof KEY_STATES)[number];
 /**
  * Derives each version's state from the timestamps: the newest usable version is active, and older ones only decrypt.
  * The state is never stored, so replicas can't disagree for longer than their clocks differ.
- * @param destroyedVersions the destroyed versions
  */
 export function computeVersionStates(
   versions: readonly VersionFile[],

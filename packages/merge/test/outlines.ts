@@ -19,7 +19,7 @@ export const FIELD_IDS = ['00000000000a', '00000000000b'];
 
 /**
  * Builds the pillar of `web-1.example` as pillar-merger would.
- * @throws the error for the first fault
+ * @throws the error for the first problem
  */
 export function deliver(names: LayersByName, mode: 'opened' | 'blind' = 'opened'): Record<string, Value> {
   const plaintexts = new Map<PillarRecord, Value>();

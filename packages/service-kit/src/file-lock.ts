@@ -55,7 +55,7 @@ export type LockMonitor = Disposable & {
   giveUp(): void;
 };
 
-/** Calls `check` on every `isHeld` and four times a second, until the hold is disposed of. */
+/** Calls `check` on every `isHeld` and four times a second, until the monitor is disposed of. */
 export function monitorLock(check: () => boolean): LockMonitor {
   const lost = new AbortController();
   const isHeld = () => {

@@ -190,8 +190,8 @@ async function settleJobs(
 }
 
 /**
- * @param maxDurationMs the time after which no further job is started. It shrinks with each conflict, because otherwise two
- * busy writers might never commit
+ * @param maxDurationMs the time after which no further job is started. It shrinks with each conflict, because otherwise
+ * two busy writers might never commit
  */
 async function runJobs(
   group: TransactionGroup,

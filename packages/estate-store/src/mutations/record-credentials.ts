@@ -4,7 +4,7 @@ import type { RowStore } from '../records/rows.ts';
 
 type Holder = { master: string } | { service: string };
 
-/** Everything that is known about a token or an enrollment. It replaces the previous note. */
+/** Everything that is known about a token or an enrollment. It replaces the previous evidence. */
 export type CredentialEvidence = Holder & { id: string } & Pick<
     ReportRow,
     'kind' | 'expiresAtMs' | 'usedAtMs'
@@ -26,7 +26,7 @@ export async function recordCredentials(
   }
 }
 
-/** Removes the notes about the IDs that a master or a service no longer lists. */
+/** Removes the evidence about the IDs that a master or a service no longer lists. */
 export async function deleteCredentialEvidence(
   rows: RowStore,
   before: readonly string[] = [],

@@ -34,7 +34,8 @@ export async function trimHistory(
 }
 
 /**
- * Trims the former states of minions, collections and masters, by age only. Runs after the pillar versions are trimmed.
+ * Trims the previous states of minions, collections and masters, by age only. Runs after the pillar versions are
+ * trimmed.
  */
 async function trimPreviousStates(rows: RowStore, { beforeMs }: Retention, limit: number): Promise<number> {
   if (beforeMs === undefined) return 0;

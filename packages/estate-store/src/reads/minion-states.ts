@@ -49,7 +49,7 @@ export function createMinionStateReads(read: ReadRunner) {
       read(async (rows) =>
         parseRefusedMinions(await rows.get('reports', refusedMinionsKey(master)), incarnation),
       ),
-    /** Returns the note about each token or enrollment, in the same order. */
+    /** Returns the evidence about each token or enrollment, in the same order. */
     getCredentials: (incarnation: string, ids: readonly string[]) =>
       getReports(incarnation, ids.map(credentialKey)),
     /** Returns the last generation up to which no report is missing. */

@@ -28,13 +28,12 @@ export async function readStates<T extends keyof RecordsWithHistory>(
   return record === undefined ? states : [...states, { record, end: undefined }];
 }
 
-/** The keys of all former minions. ";" sorts right after ":". */
+/** The keys of all minions' previous states. ";" sorts right after ":". */
 const PREVIOUS_MINION_KEYS = { above: 'minions:', below: 'minions;' };
 
 /**
  * Finds the names that a minion was moved from or to. No link is stored, but a move deletes one minion and, in the same
- * tick,
- * writes another with the same registrant and named collections.
+ * tick, writes another with the same registrant and named collections.
  */
 export async function findMoves(rows: RowStore, key: string): Promise<string[]> {
   const findPreviousStates = async (where: Where): Promise<MinionRecord[]> =>

@@ -67,7 +67,7 @@ export type ApiTokenRecord = {
   inventoriesOf?: string;
   createdAtMs: number;
   expiresAtMs: number | undefined;
-  /** Updated occasionally, without advancing the clock. See `noteTokenUse`. */
+  /** Updated occasionally, without advancing the clock. See `recordTokenUse`. */
   lastUsedAtMs: number | undefined;
   /** The person or job that signed in through an issuer. Absent if the token did not come from such a sign-in. */
   identity?: SignInIdentity;

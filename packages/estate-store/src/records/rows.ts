@@ -81,8 +81,8 @@ export type RowStore = HistoryRows & {
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */
   recordTokenUse(id: string, atMs: number): Awaitable<void>;
   /**
-   * Scans the next `scanLimit` pillars after the given pid, and returns at most `limit` matches. `last` is the last pillar
-   * scanned.
+   * Scans the next `scanLimit` pillars after the given pid, and returns at most `limit` matches. `last` is the last
+   * pillar scanned.
    */
   search(
     where: Where,

@@ -28,8 +28,8 @@ export type WriteBasis = {
 };
 
 /**
- * The tick of the last commit that had any claim, and of the last that had a `LINK_CLAIM_PREFIX` claim, or 0 if there was none. Both
- * are stored in the clock's row.
+ * The tick of the last commit that had any claim, and of the last that had a `LINK_CLAIM_PREFIX` claim, or 0 if there
+ * was none. Both are stored in the clock's row.
  */
 export type ClaimMarks = { claimedTick: number; linkedTick: number };
 

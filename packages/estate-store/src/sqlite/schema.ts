@@ -271,7 +271,7 @@ export const MIGRATIONS: readonly string[] = [
 
 /**
  * The schema version that this release reads and writes. It must stay at 10, because earlier releases refuse a higher
- * version and run alongside this one during an upgrade. Put anything new in ADDITIONS.
+ * version and run alongside this one during an upgrade. Put anything new in SCHEMA_ADDITIONS.
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 

@@ -3,7 +3,8 @@ import type { Db } from './connection.ts';
 /** Erases the traces of purged values from the file. */
 export type Scrubber = {
   /**
-   * Runs the pending scrub, if any. A failed scrub is retried only with `shouldRetry`, so that it does not delay every write.
+   * Runs the pending scrub, if any. A failed scrub is retried only with `shouldRetry`, so that it does not delay every
+   * write.
    * @returns false if a scrub is still pending
    */
   run(shouldRetry: boolean): boolean;

@@ -14,8 +14,8 @@ const TEST_GROUPS = modules
   .flatMap(([name, register]) => (name.startsWith('test') ? [register] : []));
 
 /**
- * Registers the tests that every store adapter must pass. They use only the store's interface and the harness. `createHarness`
- * makes an empty estate for each test, and `skip` gives the reason if they cannot run.
+ * Registers the tests that every store adapter must pass. They use only the store's interface and the harness.
+ * `createHarness` makes an empty estate for each test, and `skip` gives the reason if they cannot run.
  */
 export function runAdapterSuite(
   name: string,

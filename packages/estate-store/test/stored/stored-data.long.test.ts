@@ -13,9 +13,9 @@ import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dumpEstate, seedEstate } from './seed-estate.ts';
 
 /**
- * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `seedEstate`, and produced `estate.txt` from both with
- * `dumpEstate`. Reading them today must give the same result. Today's writes must also match row for row, which shows that
- * the old commit can read them.
+ * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `seedEstate`, and produced `estate.txt` from
+ * both with `dumpEstate`. Reading them today must give the same result. Today's writes must also match row for row,
+ * which shows that the old commit can read them.
  */
 const fixture = (name: string) => readFile(path.join(import.meta.dirname, name));
 const expected = String(await fixture('estate.txt'));

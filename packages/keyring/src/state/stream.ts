@@ -71,8 +71,8 @@ function advanceRootKeyChange(
 }
 
 /**
- * Batches access to the stream into rounds. All callers that arrive during one round share the next, which does one
- * read and one write for all their edits.
+ * Batches access to the stream. All callers that arrive during one batch share the next, which does one read and one
+ * write for all their edits.
  */
 function createEditBatcher(replica: Replica) {
   let freshAtMs = Number.NEGATIVE_INFINITY;

@@ -60,7 +60,8 @@ export function buildMinionFacts(master: string, minion: string): MinionFacts {
 export type ResolveOptions = {
   facts: MinionFacts;
   /**
-   * The result of `grainsOf`, or `supposed` to assume that every grain exists and resolves to its own placeholder text.
+   * The result of `getInventoryGrains`, or `supposed` to assume that every grain exists and resolves to its own
+   * placeholder text.
    */
   grains?: ValueObject | 'supposed' | undefined;
   /** Resolves each grain that `grains` lacks to its placeholder text. */
@@ -69,9 +70,9 @@ export type ResolveOptions = {
   plaintexts?: ReadonlyMap<PillarRecord, Value> | undefined;
   /** Assumes that per-minion generated values exist instead of reading them. Valid only without `plaintexts`. */
   assumeGenerated?: boolean;
-  /** Resolves each stop to its message, so that it counts as a value instead of a fault. */
+  /** Resolves each stop to its message, so that it counts as a value instead of a problem. */
   showStops?: boolean;
-  /** After this many faults, the remaining markers resolve to null. Defaults to 1. */
+  /** After this many problems, the remaining markers resolve to null. Defaults to 1. */
   maxProblems?: number;
 };
 
@@ -101,7 +102,7 @@ export type OutlineResolver = {
    * @returns undefined if the name has an error or a key with `!`, in which case the caller should use `resolve`
    */
   resolveJson(name: string): string | undefined;
-  /** The faults found in the names resolved so far. */
+  /** The problems found in the names resolved so far. */
   problems: readonly MarkerProblem[];
 };
 
@@ -152,7 +153,7 @@ const RESOLVED_NULL = toLiteral(null);
 const MAX_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
 /**
- * Whether a fault is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
+ * Whether a problem is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
  */
 export function isCycleOrOverLimit({ reason }: Pick<MarkerProblem, 'reason'>): boolean {
   return [CYCLE, TOO_LONG, TOO_LARGE, TOO_DEEP].includes(reason);
@@ -377,8 +378,8 @@ export function createOutlineResolver(
   }
 
   /**
-   * Returns the other layers' contribution to the stamp of a whole secret. Their faults are ignored, because the secret
-   * may override those parts.
+   * Returns the other layers' contribution to the stamp of a whole secret. Their problems are ignored, because the
+   * secret may override those parts.
    */
   function resolveForStamp(node: Value): Value {
     return replaceMarkers(node, (marker) => {

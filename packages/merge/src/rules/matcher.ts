@@ -39,7 +39,7 @@ export function createRuleMatcher(
   };
 }
 
-/** A minion that matches the rule fits at least one of its clues. Returns undefined if the rule offers none. */
+/** A minion that matches the rule has at least one of these prefixes. Returns undefined if the rule offers none. */
 function findRequiredPrefixes(rule: CollectionRule): RequiredPrefix[] | undefined {
   if ('all' in rule) return rule.all.map(findRequiredPrefixes).find((prefixes) => prefixes !== undefined);
   if ('any' in rule) {

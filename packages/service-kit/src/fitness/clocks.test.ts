@@ -4,7 +4,7 @@ import { checkClockSkew } from './clocks.ts';
 
 const ORIGIN_MS = 1_800_000_000_000;
 
-/** Judges this host against others whose clocks are the given seconds ahead of it. */
+/** Checks this host against others whose clocks are the given seconds ahead of it. */
 function checkSkew(...aheadS: number[]): string | undefined {
   const readings = aheadS.map((seconds) => ({
     clockMs: ORIGIN_MS + seconds * 1000,

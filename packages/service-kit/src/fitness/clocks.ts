@@ -9,7 +9,7 @@ const TOLERANCE_MS = 4000;
  * majority. A delay only widens a reading's range, and so cannot make a correct clock look wrong.
  * @param readings one for each other host
  * @param originMs this host's time when the monotonic clock was zero. It changes when the clock is set
- * @returns the fault, if most hosts are ahead of this one or most are behind it
+ * @returns the problem, if most hosts are ahead of this one or most are behind it
  */
 export function checkClockSkew(readings: readonly ClockReading[], originMs: number): string | undefined {
   const leads = {

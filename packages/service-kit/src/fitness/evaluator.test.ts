@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createFitnessEvaluator } from './evaluator.ts';
 
-/** Returns a function that feeds a rule one kind of look for some seconds, and returns its verdicts as letters. */
+/** Returns a function that feeds an evaluator the same sample for some rounds, and returns its verdicts as letters. */
 function createRoundRunner() {
   const evaluate = createFitnessEvaluator();
   let atMs = 0;

@@ -8,21 +8,21 @@ export type FitnessSample = {
 };
 
 export type FitnessVerdict = {
-  /** The fault that has persisted. It stays set until the checks have passed for a while. */
+  /** The problem that has persisted. It stays set until the checks have passed for a while. */
   problem: string | undefined;
   standsDown: boolean;
 };
 
-/** A fault persists once it has lasted this long and for this many looks, which outlasts most elections. */
+/** A problem persists once it has lasted this long and for this many rounds, which outlasts most elections. */
 const PERSISTENCE_THRESHOLD = { ms: 6000, rounds: 3 };
-/** A longer gap between two looks means that this process stalled, so its timeouts prove nothing. */
+/** A longer gap between two rounds means that this process stalled, so its timeouts prove nothing. */
 const STALL_MS = 8000;
-/** A peer must be present or absent for this many looks, because one answer may be outdated or late. */
+/** A peer must be present or absent for this many rounds, because one answer may be outdated or late. */
 const MIN_PEER_ROUNDS = 2;
-/** How long the checks must pass. The time doubles with each relapse, so that a flickering fault causes few moves. */
+/** How long the checks must pass. The time doubles with each relapse, so that a flickering problem causes few moves. */
 const RECOVERY = { firstMs: 10_000, maxMs: 40_000, forgetMs: 600_000 };
 
-/** Returns a function that decides, look by look, whether a process should leave its work to others. */
+/** Returns a function that decides, round by round, whether a process should leave its work to others. */
 export function createFitnessEvaluator(): (sample: FitnessSample) => FitnessVerdict {
   let verdict: FitnessVerdict = { problem: undefined, standsDown: false };
   let trackChecks = createStreakTracker();

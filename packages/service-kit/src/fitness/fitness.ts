@@ -32,9 +32,9 @@ export type FitnessRegistry = { reportFit(): Promise<void>; hasFitSibling(): Pro
 export type FitnessMonitor = AsyncDisposable & {
   /** While this is true, the process must take no new work. */
   isStandingDown(): boolean;
-  /** Whether a fault has persisted, even if no sibling is known to be better off. */
+  /** Whether a problem has persisted, even if no sibling is known to be better off. */
   isUnfit(): boolean;
-  /** Returns a signal that aborts as soon as `standsDown()` changes. */
+  /** Returns a signal that aborts as soon as `isStandingDown()` changes. */
   nextChange(): AbortSignal;
 };
 
