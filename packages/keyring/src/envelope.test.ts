@@ -67,9 +67,10 @@ function sealRaw(plaintext: Buffer): Value {
 test('round-trips a value and never produces the same ciphertext twice', () => {
   const encrypted = buildSealed();
   assert.ok(valuesEqual(openValue(keys, AAD, encrypted), PLAIN));
-  const [a, b] = [encrypted, buildSealed()].map((value) => (value as { $enc: Fields }).$enc);
+  const first = (encrypted as { $enc: Fields }).$enc;
+  const second = (buildSealed() as { $enc: Fields }).$enc;
   for (const field of ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'])
-    assert.notEqual(a?.[field], b?.[field]);
+    assert.notEqual(first[field], second[field]);
 });
 
 test('decrypts any value with its own context and with no other', () => {

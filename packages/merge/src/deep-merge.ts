@@ -41,10 +41,10 @@ export function traceMerge<T>(
 ): TracedPath<T>[] {
   const firstKnownIndex = layers.findLastIndex(({ value }) => value === undefined) + 1;
   const hiddenOrigins = layers.slice(0, firstKnownIndex).map(({ origin }) => origin);
-  return [
-    ...(firstKnownIndex === 0 ? [] : [{ path: [], from: hiddenOrigins }]),
-    ...(firstKnownIndex === layers.length ? [] : trace(layers.slice(firstKnownIndex), strategy, isLeaf, [])),
-  ];
+  const knownLayers = layers.slice(firstKnownIndex);
+  const knownPaths = knownLayers.length === 0 ? [] : trace(knownLayers, strategy, isLeaf, []);
+  if (hiddenOrigins.length === 0) return knownPaths;
+  return [{ path: [], from: hiddenOrigins }, ...knownPaths];
 }
 
 type TracedPath<T> = { path: string[]; from: T[] };

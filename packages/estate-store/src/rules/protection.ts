@@ -200,12 +200,11 @@ function createReach(masters: readonly string[] = []): Reach {
 }
 
 function addCollections(reach: Reach, snapshots: BeforeAndAfter<readonly Collection[]>): void {
-  const [before, after] = snapshots.map(
-    (snapshot) => new Map(snapshot.map((collection) => [collection.id, collection])),
-  );
+  const before = new Map(snapshots[0].map((collection) => [collection.id, collection]));
+  const after = new Map(snapshots[1].map((collection) => [collection.id, collection]));
   for (const { id } of snapshots.flat()) {
-    const previous = before?.get(id);
-    const current = after?.get(id);
+    const previous = before.get(id);
+    const current = after.get(id);
     reach.isEverybody ||= previous?.rule !== current?.rule;
     if (previous === undefined || current === undefined || previous.parentId !== current.parentId)
       reach.collections.add(id);
