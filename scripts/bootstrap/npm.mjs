@@ -46,7 +46,7 @@ export function buildInstallEnv(cache, env) {
 /**
  * Installs a package into an empty folder, and verifies its checksum before any of its code runs.
  * @param {string} dir
- * @param {Pinned} wanted
+ * @param {Pinned} pinned
  * @param {NodeJS.ProcessEnv} env
  */
 export async function npmInstall(dir, { name, version, integrity }, env) {

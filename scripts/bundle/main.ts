@@ -98,5 +98,5 @@ await writeLib([
   ['bom.cdx.json', buildSbom(packages)],
   [STAMP_FILE, formatLicenses(packages)],
 ]);
-// Backdate the mark so that a source saved during the build counts as newer.
+// Backdate the stamp file so that a source saved during the build counts as newer.
 await utimes(path.join(LIB, STAMP_FILE), startedAt, startedAt);

@@ -90,7 +90,7 @@ export function createOpsRoutes(health: Health, metrics: Metrics): readonly OpsR
     body: JSON.stringify(body),
   });
   return [
-    // Proxies read `unfit` here, because it costs nothing and, unlike `/readyz`, ignores brief faults.
+    // Proxies read `unfit` here, because it costs nothing and, unlike `/readyz`, ignores brief failures.
     { path: '/healthz', respond: () => json(200, { ok: true, ...(health.isUnfit() && { unfit: true }) }) },
     {
       path: '/readyz',

@@ -12,8 +12,8 @@ export function coalesceCalls<T>(work: () => Promise<T>): () => Promise<T> {
 }
 
 /**
- * Waits up to `ms` milliseconds for a promise, then throws `createError()`. If the promise settles later, its result or error
- * is ignored.
+ * Waits up to `ms` milliseconds for a promise, then throws `createError()`. If the promise settles later, its result
+ * or error is ignored.
  */
 export function withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
   return new Promise((resolve, reject) => {

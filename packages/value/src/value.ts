@@ -24,8 +24,8 @@ export interface ValueLimits {
 const DEFAULT_DEPTH = 64;
 
 /**
- * The cap on every depth limit, and the limit for `canonicalText`. It is far above the default, so that a value at its
- * own limit still fits inside a message envelope, and far below the depth that would overflow the stack.
+ * The cap on every depth limit, and the limit for `stringifyCanonical`. It is far above the default, so that a value at
+ * its own limit still fits inside a message envelope, and far below the depth that would overflow the stack.
  */
 export const DEPTH_CEILING = 512;
 

@@ -82,7 +82,7 @@ export function createSearchRoute(
 /**
  * Returns one page of search results.
  * @param stretchCache the cache of routine stretches. Without it, the search reads every record
- * @throws the same errors as findNewest
+ * @throws the same errors as `findNewestEvents`
  */
 export async function searchLog(
   logPath: string,

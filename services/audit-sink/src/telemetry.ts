@@ -1,7 +1,7 @@
 import { AUDIT_BACKENDS, type AuditGap, type ColonnadeError, GAP_REASONS } from '@colonnade/contracts';
 import { type Logger, type Metrics, sumCounter } from '@colonnade/service-kit';
 
-/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
+/** The service's log messages and metrics. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 const OUTCOMES = ['taken', 'again', 'filtered', 'dead'] as const;

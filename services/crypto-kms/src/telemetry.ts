@@ -4,7 +4,7 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 import { countOutcomes, type ItemResult } from './batch.ts';
 import { MIN_PREPUBLISH_S } from './config.ts';
 
-/** The events that an operator may want to see. Each function writes a log line and updates a metric. */
+/** The service's log messages and metrics. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {

@@ -12,7 +12,7 @@ export type NeededFileRule = {
   isPrivate?: boolean;
   /** Nobody can issue this file again, so if its folder is read-only, it is saved in a temporary one. */
   isIrreplaceable?: boolean;
-  /** Judges new content, and returns its fault. Throwing means that the file is damaged. */
+  /** Returns the problem with new content, if any. Throwing means that the file is damaged. */
   check?: ((content: Buffer, previous: Buffer) => string | undefined) | undefined;
   /** Whether the file went missing in the normal course of work. */
   isRetired?: (() => boolean) | undefined;
@@ -28,7 +28,7 @@ export const checkJson = (content: Buffer): undefined => void JSON.parse(String(
 
 type FileCopies = {
   (): NeededFile[];
-  /** Looks at one file now, so that its copy doesn't lag behind a change that this process has made. */
+  /** Checks one file now, so that its copy doesn't lag behind a change that this process has made. */
   update(rule: NeededFileRule): void;
 };
 
@@ -83,7 +83,7 @@ function trackFile(rule: NeededFileRule, forget: () => undefined): NeededFile {
   };
 }
 
-/** @returns the file's current copy, or its fault */
+/** @returns the file's current copy, or its problem */
 function inspectFile(rule: NeededFileRule, previous: FileCopy | undefined): FileCopy | string {
   try {
     const stat = statSync(rule.path);

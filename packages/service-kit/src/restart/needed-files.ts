@@ -15,7 +15,7 @@ export type NeededFile = {
 type Source = () => readonly NeededFile[];
 
 const CHECK_INTERVAL_MS = 10_000;
-/** A fault must last this long, because deployments remove and rewrite files just before a restart. */
+/** A problem must last this long, because deployments remove and rewrite files just before a restart. */
 const CONFIRM_MS = 2000;
 const MAX_LISTED = 10;
 
@@ -36,7 +36,7 @@ export function listLostFiles(): ServiceVitals['lost_files'] {
 
 /** Checks the files regularly. Only SIGUSR2 writes them back, because someone may have deleted a key on purpose. */
 export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncDisposable {
-  // The first look takes the copies, so it must not wait for the job.
+  // The first check takes the copies, so it must not wait for the job.
   let suspects = findUnusableFiles();
   let failures = new Map<string, string>();
   let isRestoreRequested = false;
@@ -88,7 +88,7 @@ function findUnusableFiles(): (NeededFile & { fault: string })[] {
   });
 }
 
-/** @returns the fault of each file that could not be written */
+/** @returns the failure of each file that could not be written */
 async function writeBackMissing(logger: Pick<Logger, 'warn'>): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
   for (const { path, writeBack } of findUnusableFiles()) {

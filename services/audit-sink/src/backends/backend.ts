@@ -37,7 +37,8 @@ export type SinkBackend = {
 const FAILED_STARTS_THRESHOLD = 3;
 
 /**
- * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `getLostSignal` signal aborts.
+ * Builds the job that starts a backend and feeds it events, until the job stops or the signal from `getLostSignal`
+ * aborts.
  */
 export function createBackendJob(
   backend: SinkBackend,

@@ -9,7 +9,7 @@ const ROOT_VALID_MS = 3650 * 86_400_000;
 
 export type CaSigner = { authority: Authority; root: CaRoot };
 
-/** The certificate authorities. Every method can also throw errors from `State`. */
+/** The certificate authorities. Every method can also throw errors from `KmsState`. */
 export type Authorities = {
   list(): Promise<Authority[]>;
   /** @throws ColonnadeError `unprocessable` if there is no such CA */

@@ -29,7 +29,7 @@ export async function runKeyCommand(
 }
 
 /**
- * Like `runKeyCommand`, but lets the caller judge the exit code.
+ * Like `runKeyCommand`, but lets the caller interpret the exit code.
  * @throws ColonnadeError `misconfigured` if the command does not start or times out; the reason of an aborted `signal`
  */
 export async function tryKeyCommand(

@@ -125,7 +125,8 @@ export type PendingEnrollments = {
     lifetimeS: number,
   ): Promise<{ token: string; expires_at_ms: number }>;
   /**
-   * Runs `beforeUse` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
+   * Runs `beforeUse` for a valid token, and then uses the token up. When several callers try at once, exactly one
+   * succeeds.
    * @throws ColonnadeError `unauthorized`
    */
   use(
