@@ -34,9 +34,10 @@ export async function writeRuntimes(sbomFile: string): Promise<string[]> {
 
 function toComponent(pin: PinnedProgram) {
   const version = getPinnedVersion(pin);
-  const [purl, expression] =
-    pin.name === 'node'
-      ? [`pkg:npm/${getNodePackage(pin.arch).name}@${version}`, 'MIT']
-      : [`pkg:golang/${NATS_MODULE.path}@v${version}`, 'Apache-2.0'];
+  const isNode = pin.name === 'node';
+  const purl = isNode
+    ? `pkg:npm/${getNodePackage(pin.arch).name}@${version}`
+    : `pkg:golang/${NATS_MODULE.path}@v${version}`;
+  const expression = isNode ? 'MIT' : 'Apache-2.0';
   return { type: 'application', name: pin.name, version, purl, licenses: [{ expression }] };
 }

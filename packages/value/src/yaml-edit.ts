@@ -124,7 +124,8 @@ type Item = { slot: Slot; gap: string; from: number; to: number };
 function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] | undefined {
   if (after.length === 0) return undefined;
   const items = locateItems(text, list);
-  const [first, last] = [items[0], items.at(-1)] as [Item, Item];
+  const first = items[0] as Item;
+  const last = items.at(-1) as Item;
   const margin = ' '.repeat(first.slot.indent);
   // In `- - a`, the first item shares its line with the outer list.
   const isCompact = first.from !== findLineStart(text, first.from);

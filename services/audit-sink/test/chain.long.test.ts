@@ -200,11 +200,12 @@ describe('the hash chain over several files', () => {
 
   test('reports a missing oldest file unless the sink recorded its removal', async () => {
     assert.equal(await findProblemAfter(async () => {}), undefined);
-    const [withoutLog, withoutBoth] = [[''], ['', '.chain']].map((suffixes) =>
+    const findProblemWithoutOldest = (suffixes: string[]) =>
       findProblemAfter(async (dir, [oldest]) => {
         for (const suffix of suffixes) await rm(path.join(dir, `${oldest}${suffix}`));
-      }),
-    );
+      });
+    const withoutLog = findProblemWithoutOldest(['']);
+    const withoutBoth = findProblemWithoutOldest(['', '.chain']);
     assert.deepEqual(
       [(await withoutLog)?.what, (await withoutBoth)?.what],
       ['file_missing', 'beginning_missing'],

@@ -245,7 +245,8 @@ describe('the ingest endpoint', () => {
     assert.deepEqual([response.status, JSON.parse(response.body)], [200, { stored: 3, dead: 0 }]);
     await waitUntilLogged('behind');
     const stored = (await readLines(sink.logPath)).map((line) => JSON.parse(line) as AuditEvent);
-    const [before, large] = ['before', '9-MB'].map((id) => stored.find((event) => event.auditID === id));
+    const before = stored.find((event) => event.auditID === 'before');
+    const large = stored.find((event) => event.auditID === '9-MB');
     assert.deepEqual(before?.requestObject, { data: 'x'.repeat(10) });
     assert.equal(large?.requestObject, undefined);
     assert.equal(large?.annotations?.['audit.k8s.io/truncated'], 'true');

@@ -47,8 +47,10 @@ describe('fuzzing a running KMS', () => {
       KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
       KMS_OPENS_PER_SECOND: '1000000',
     });
-    [api, merger] = [await kms.bus.connectAs('pillar-api'), await kms.bus.connectAs('pillar-merger')];
-    [rawApi, rawMerger] = [await kms.bus.connectRaw('pillar-api'), await kms.bus.connectRaw('pillar-merger')];
+    api = await kms.bus.connectAs('pillar-api');
+    merger = await kms.bus.connectAs('pillar-merger');
+    rawApi = await kms.bus.connectRaw('pillar-api');
+    rawMerger = await kms.bus.connectRaw('pillar-merger');
     const issueRequest = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
     ({ token: master } = await api.request(kmsIssueMaster, issueRequest, call()));
     const plainItems = [SECRET, 'another'].map((value) => ({ context, value }));

@@ -46,7 +46,8 @@ let bus: Bus;
 let api: Bus;
 beforeEach(async () => {
   kms = await prepareKms({ kmsState: true });
-  [bus, api] = [await kms.bus.connectAs('crypto-kms'), await kms.bus.connectAs('pillar-api')];
+  bus = await kms.bus.connectAs('crypto-kms');
+  api = await kms.bus.connectAs('pillar-api');
 });
 afterEach(() => kms[Symbol.asyncDispose]());
 

@@ -118,7 +118,8 @@ test('events without hooks list their folder once and run nothing, but still mar
   // This event has no data, so parsing it would report it as unreadable.
   const pillar: SentEvent = ['pillar.updated', undefined as never];
   const { bus, kinds } = fakeBus([pillar, ['minion.deleted', east('gone')], pillar]);
-  const [listed, gone]: [string[], MinionName[]] = [[], []];
+  const listed: string[] = [];
+  const gone: MinionName[] = [];
   const runner: Runner = {
     findFinished: () => undefined,
     readFilter: () => assert.fail(),

@@ -71,7 +71,7 @@ async function removeExpired(
       () => true,
       () => false,
     ));
-  const logs = expired.flatMap(({ log, gz }) => [log ?? [], gz ?? []].flat());
+  const logs = expired.flatMap(({ log, gz }) => [log, gz]).filter((file) => file !== undefined);
   for (const file of logs) await rm(file, { force: true });
   // If the first attempt failed on a full disk, removing the logs has made room.
   if (!isRecorded) await recordRemoval(removal);
