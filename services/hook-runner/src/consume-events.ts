@@ -57,9 +57,9 @@ const FLOOD_SPACING_MS = 200;
 const FLOOD_BATCH_SIZE = 8;
 
 /**
- * Consumes events and runs their hooks until `stop.taking` is aborted. Events with the same subject run in order, and
- * up to `getConcurrency()` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
- * After a batch without hooks, the next pull waits briefly so that events can accumulate.
+ * Consumes events and runs their hooks until `stop.intake` is aborted. Events with the same subject run in order, and
+ * up to `getConcurrency()` subjects run at once. An event is acknowledged once its run's result has been stored and
+ * copied. After a batch without hooks, the next pull waits briefly so that events can accumulate.
  */
 export function consumeEvents(
   bus: Pick<Bus, 'consumeWindow'>,

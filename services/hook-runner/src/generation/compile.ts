@@ -60,8 +60,8 @@ export async function findTouchedMinions(
 }
 
 /**
- * Compiles minions across the mergers and passes each batch of results to `onBatch`. A minion's error is a result, and is
- * never thrown. If `onBatch` throws, the error is rethrown once the requests in flight have finished.
+ * Compiles minions across the mergers and passes each batch of results to `onBatch`. A minion's error is a result, and
+ * is never thrown. If `onBatch` throws, the error is rethrown once the requests in flight have finished.
  * @param fresh read from the store, ignoring the mergers' caches
  */
 export async function compileMinions(

@@ -10,8 +10,8 @@ export type CompiledPillar = {
 type Pillar = { readonly [name: string]: Value };
 
 /**
- * Returns the text of a minion's policy file, and a digest of its `toComparableContent` for comparing policies. Each value is
- * serialized only once.
+ * Returns the text of a minion's policy file, and a digest of its `toComparableContent` for comparing policies. Each
+ * value is serialized only once.
  */
 export function serializePolicy({ pillar, secrets, sources }: CompiledPillar): {
   text: string;
@@ -57,7 +57,8 @@ export function listSealedNames(pillar: Pillar): string[] {
 }
 
 /**
- * Whether `previous` may contain plaintext that is encrypted in `current`. A field may have been moved as well as encrypted.
+ * Whether `previous` may contain plaintext that is encrypted in `current`. A field may have been moved as well as
+ * encrypted.
  */
 export function isNewlySealed(previous: Value | undefined, current: Value): boolean {
   if (previous === undefined || isSealed(previous)) return false;

@@ -69,7 +69,7 @@ export function createScheduler(
     }
     const waitMs = retry === undefined ? 0 : (changes > 0 ? retry.earliestMs : retry.latestMs) - nowMs();
     if (waitMs > 0) return { pauseMs: waitMs };
-    // Read this before `pending()`. In the opposite order, a retry that became due between the two reads would be
+    // Read this before `readPending()`. In the opposite order, a retry that became due between the two reads would be
     // missed.
     const dueInMs = store.dueInMs() ?? SCHEDULER_POLL_MS;
     const isWaiting = store.readPending() !== undefined;
@@ -117,8 +117,8 @@ export function createScheduler(
 type GenerationFailure = { why: string; initialMs: number };
 
 /**
- * Returns a `GenerationFailure` only when the whole generation needs a retry. Minions that fail individually are retried on
- * their own schedules.
+ * Returns a `GenerationFailure` only when the whole generation needs a retry. Minions that fail individually are
+ * retried on their own schedules.
  */
 async function generateOnce(
   ...args: Parameters<typeof runGeneration>

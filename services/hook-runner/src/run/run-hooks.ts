@@ -38,9 +38,9 @@ export type RunListener = {
   onEnd(result: HookResult): void;
 };
 
-/** A reserved place for one hook. Disposing of it frees the place. */
+/** A slot that is reserved for one hook until it is disposed of. */
 export type HookSlot = Disposable & {
-  /** Set if the place is on a standby. Returns undefined if the hook certainly did not start there. */
+  /** Set if the slot is on a standby. Returns undefined if the hook certainly did not start there. */
   runOnStandby?(variables: Record<string, string>): Promise<HookOutcome | undefined>;
 };
 

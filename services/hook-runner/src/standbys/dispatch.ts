@@ -13,7 +13,7 @@ export type HookDispatcher = Disposable & {
   /** Returns how many hooks all runners together can run at once. */
   capacity(): number;
   /**
-   * Reserves a place for a hook, on the leader if no standby accepts it.
+   * Reserves a slot for a hook, on the leader if no standby accepts it.
    * @throws ColonnadeError `unavailable` if the leader is stopping
    */
   reserveSlot(run: string, hook: Hook): Promise<HookSlot>;

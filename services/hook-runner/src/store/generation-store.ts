@@ -68,7 +68,7 @@ export type GenerationStore = {
   /** Forgets the digests of minions whose folders may no longer match them, and touches those minions. */
   forgetDigests(minions: readonly MinionName[]): void;
   /**
-   * Call this before swapping these minions' policies. Their active policies count as unknown until `noteSwapped`.
+   * Call this before swapping these minions' policies. Their active policies count as unknown until `recordSwapped`.
    * @throws ColonnadeError `conflict` if another runner is now the leader, in which case nothing may be activated
    */
   beginSwap(minions: readonly MinionName[]): void;

@@ -46,7 +46,7 @@ type ChangeRow = { place: number; name: string; id: number };
  */
 export function createHistoryRows(db: Database, write: FencedWrite) {
   let sentCount = 0;
-  /** The notes up to this place have been sent, but a full disk has kept them from being deleted. */
+  /** The changes up to this row ID have been sent, but a full disk has kept them from being deleted. */
   let sentRowId = 0;
   const read = (table: string, id: number): HistoryRow => {
     const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);

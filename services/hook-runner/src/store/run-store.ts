@@ -257,8 +257,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
 }
 
 /**
- * Undoes `begun` for a hook that never started, so that it can still run later. This skips the fence, because it must
- * work after the lease is lost.
+ * Undoes `recordBegin` for a hook that never started, so that it can still run later. This skips the fence, because it
+ * must work after the lease is lost.
  */
 function undoRecordBegin(db: Database, run: string, hook: string, result: string | null | undefined): void {
   if (result === undefined) db.run('DELETE FROM results WHERE run = ? AND hook = ?', run, hook);

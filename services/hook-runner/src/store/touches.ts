@@ -30,8 +30,8 @@ export type PendingChanges = {
 };
 
 /**
- * `delayMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone` allows
- * its folder to be removed.
+ * `delayMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone`
+ * allows its folder to be removed.
  */
 type TouchOptions = { rewrite?: boolean; gone?: boolean; tries?: number; delayMs?: number };
 type Row = { id: number; touched: string; rewrite: number; tries: number; gone: number; due: number };

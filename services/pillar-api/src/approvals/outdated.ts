@@ -61,8 +61,8 @@ export async function viewCurrentProposal(store: Store, proposal: Proposal): Pro
 
 /**
  * Describes an outdated proposal's changes, comparing each pillar with the version that it was based on.
- * @param canReadAll whether a pillar's current version may stand in for one that the history has lost. It may have moved
- * to a place that others cannot read
+ * @param canReadAll whether a pillar's current version may stand in for one that the history has lost. It may have
+ * moved to a place that others cannot read
  */
 export async function describeChangesFromBase(
   store: Store,

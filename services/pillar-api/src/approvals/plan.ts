@@ -150,7 +150,7 @@ function findSizeRefusal({ pathCount }: ApprovalFacts): ColonnadeError | undefin
   );
 }
 
-/** Infers the door of a proposal made before 0.4.0, which has no `door` field. */
+/** Infers the entry point of a proposal made before 0.4.0, which has no `door` field. */
 function guessEntryPoint({ mutations, staged, isForced }: ProposalContent): EntryPoint {
   if (staged !== undefined) return isForced ? 'import' : 'git';
   const hasKind = (kind: string) => mutations.some((mutation) => mutation.kind.startsWith(kind));

@@ -13,7 +13,7 @@ import {
 import { canApprove } from './plan.ts';
 import { listAuthors, listUnacknowledgedProtections, type Proposal } from './proposal.ts';
 
-// Permission checks for proposals. Each `refuse` function returns an error, or undefined if the action is allowed.
+// Permission checks for proposals. Each `find…Refusal` returns an error, or undefined if the action is allowed.
 
 export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
 type OptionalRefusal = ColonnadeError | undefined;

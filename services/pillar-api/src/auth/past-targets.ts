@@ -9,9 +9,9 @@ type CollectionState = RecordState<CollectionRecord>;
 const VERSIONS_AT_ONCE = 100;
 
 /**
- * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists counts where it is now,
- * and a deleted one under its last parent. If that is unknown, only a scope that names the collection matches.
- * The result caches what it reads, so use it for one request only.
+ * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists
+ * counts where it is now, and a deleted one under its last parent. If that is unknown, only a scope that names the
+ * collection matches. The result caches what it reads, so use it for one request only.
  */
 export function createPastTargets(store: Store, { access }: { access: Pick<Access, 'scoped'> }) {
   const statesById = new Map<string, readonly CollectionState[]>();

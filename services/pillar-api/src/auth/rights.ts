@@ -44,7 +44,8 @@ export function requirePermission(
  */
 
 /**
- * A request's permissions, and a count of the checks that its handler has made. See `assertScopeChecked` in http/route.ts.
+ * A request's permissions, and a count of the checks that its handler has made. See `assertScopeChecked` in
+ * http/route.ts.
  */
 export type Access = {
   /** The permissions that apply to the whole estate. */

@@ -65,7 +65,10 @@ export type PlanningContext = {
 };
 export type ImportRecord<K extends ImportRecordKind> = Extract<BulkRecord, { kind: K }>;
 
-/** Returns the before and after of a record that changes. Until `sealPlannedRecords` has run, `after` may hold plaintext. */
+/**
+ * Returns the before and after of a record that changes. Until `sealPlannedRecords` has run, `after` may hold
+ * plaintext.
+ */
 export function toRecordChange({ change, stored }: Pick<PlannedRecord, 'change' | 'stored'>): RecordChange {
   const record = change && compareRecord(change, stored);
   if (record === undefined) throw new ColonnadeError('internal', 'the plan does not change this record');

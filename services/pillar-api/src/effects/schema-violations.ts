@@ -25,7 +25,7 @@ type PendingCase = { check: SchemaCheck; validationCase: ValidationCase };
 const BATCH_CHARS = 256 * 1024;
 const MISSING: SchemaViolation = { path: '', message: 'is required, but missing' };
 
-/** Collects the trials of several minions and runs them in batches. */
+/** Collects the schema checks of several minions and runs them in batches. */
 export function createBatchValidator(
   runner: SchemaRunner | undefined,
   tally: EffectsTally,

@@ -16,7 +16,7 @@ const annotationStorage = new AsyncLocalStorage<{ notes: Record<string, string> 
 const STORED_RESULTS: ReadonlySet<string> = new Set<AuditResult>(['written', 'applied', 'emergency']);
 
 /**
- * Runs a handler and collects its annotations in `annotations`. They are detached afterward, because background work that the
+ * Runs a handler and collects its `annotations`. They are detached afterward, because background work that the
  * handler wakes outlives it. If it fails without storing its change, the record keeps the caller's own reason: the one
  * that the handler prepared for the history describes a write that didn't happen.
  */

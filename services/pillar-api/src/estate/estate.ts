@@ -18,7 +18,7 @@ export type Estate = {
   /**
    * Runs a change through the whole pipeline and commits it in one transaction.
    * @param change pass a function to rebuild the change whenever another write modifies a record that it read
-   * @throws the errors of `Gate`; ColonnadeError if a check rejects the change
+   * @throws the errors of `ApprovalGate`; ColonnadeError if a check rejects the change
    */
   submit(
     change: ChangeRequest | (() => Promise<ChangeRequest>),

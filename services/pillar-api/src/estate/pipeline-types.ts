@@ -93,11 +93,11 @@ export type ChangeRequest = EstateWrite & {
    * proposal.
    */
   proposal?: { passes?: readonly ProtectionPass[]; ending?: EstateWrite } | undefined;
-  /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
+  /** Makes a preview include the effects on all minions, and the problems that its entry point only reports. */
   showsEffects?: boolean;
   /** Makes a preview test the written rules against every minion, even if none changes, and predict what holds it. */
   showsMatches?: boolean;
-  /** Makes a preview without faults warn of the surprises for the minions with these scopes, instead of for all. */
+  /** Makes a preview without problems warn of the surprises for the minions with these scopes, instead of for all. */
   warningScopes?: readonly string[] | undefined;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
   onRecords?(outcome: ChangeOutcome): void;
