@@ -152,7 +152,10 @@ async function rebuildReported(
     const actualDigest = await readDigest(folders.current);
     if (actualDigest === policy.digest) return true;
     // If a minion is served from its generation and has no folder, its policies must be shared with the standbys again.
-    if (actualDigest !== undefined || policy.origin?.sources !== undefined) return !handled.delete(policy);
+    if (actualDigest !== undefined || policy.origin?.sources !== undefined) {
+      handled.delete(policy);
+      return false;
+    }
     await stagePolicy(policy, context);
     await swapFolders(folders);
     return true;

@@ -80,8 +80,9 @@ function createWriter(concurrency: number, context: ActivationContext & StepDeps
   const forEachBatch = createLimitedForEach(BATCH_CONCURRENCY);
   return async (changed: NewPolicy[]): Promise<void> => {
     const nodeHooks = await findNodeHooks(context.hooks);
-    const [forEach, size] =
-      nodeHooks.ready || nodeHooks.finished ? [forEachMinion, 1] : [forEachBatch, LIMITS.compileMinions];
+    const hasNodeHooks = nodeHooks.ready || nodeHooks.finished;
+    const forEach = hasNodeHooks ? forEachMinion : forEachBatch;
+    const size = hasNodeHooks ? 1 : LIMITS.compileMinions;
     const groups = Array.from({ length: Math.ceil(changed.length / size) }, () => changed.splice(0, size));
     await forEach(groups, async (group) => {
       if (context.signal.aborted) return;

@@ -17,10 +17,8 @@ export async function describeCoverageChange(
   after: Coverage,
 ): Promise<string[]> {
   const notes: string[] = [];
-  const [previous, current] = [before, after].map(
-    (coverage) =>
-      coverage && (coverage.collection === undefined ? 'all minions' : `collection ${coverage.collection}`),
-  );
+  const previous = describeCoverage(before);
+  const current = describeCoverage(after);
   if (previous !== current) {
     const uncovered = before === undefined ? [] : await findUncoveredMinions(store, before, after);
     const minionList = `${uncovered.slice(0, MAX_LISTED_MINIONS).join(', ')}${uncovered.length > MAX_LISTED_MINIONS ? ' and others' : ''}`;
@@ -37,6 +35,11 @@ export async function describeCoverageChange(
   if (after?.via !== undefined && after.via !== before?.via)
     notes.push(`The CI for the repository ${after.via} will need no approval under the protection ${id}.`);
   return notes;
+}
+
+function describeCoverage(coverage: Coverage): string | undefined {
+  if (coverage === undefined) return undefined;
+  return coverage.collection === undefined ? 'all minions' : `collection ${coverage.collection}`;
 }
 
 async function findUncoveredMinions(store: Store, before: Coverage, after: Coverage): Promise<string[]> {

@@ -227,7 +227,9 @@ function buildFutureMembers(change: EstateDiff): ComparedMinion[] {
   const [before, after] = mapBeforeAfter(change.fleets, ({ collections }) => collections);
   const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
   const reach = before === after ? findReach(change, scopes) : 'all';
-  return [[], ...Array.from(reach === 'all' ? after.keys() : reach, (id) => [id])].map((collections) => {
+  const reachedIds = reach === 'all' ? after.keys() : reach;
+  const memberships: string[][] = [[], ...Array.from(reachedIds, (id) => [id])];
+  return memberships.map((collections) => {
     const minion = { master: '', id: '', collections };
     return { minion, stored: minion, collections: [collections, collections] };
   });

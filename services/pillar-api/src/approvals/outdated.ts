@@ -180,10 +180,8 @@ async function comparePillar(
   present: PillarRecord | undefined,
   canReplay: boolean,
 ): Promise<OutdatedReason | OvertakenPillar | undefined> {
-  const [pid = '', tick] = [
-    getExistingPid(mutation),
-    'expectTick' in mutation ? mutation.expectTick : undefined,
-  ];
+  const pid = getExistingPid(mutation) ?? '';
+  const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
   if (tick === undefined || tick === (present ?? (await store.getVersion(pid)))?.tick) return undefined;
   const base = await store.getVersion(pid, tick);
   if (base === undefined || base.purged)

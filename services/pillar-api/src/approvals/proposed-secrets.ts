@@ -49,9 +49,9 @@ export async function listProposedSecrets(
 }
 
 function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boolean {
-  const [previousIds, proposedIds] = [before, after].map(
-    (pillar) => pillar && readOutline(pillar.value)?.sealed.map(({ id }) => id),
-  );
+  const listFieldIds = (pillar: PillarDraft) => readOutline(pillar.value)?.sealed.map(({ id }) => id);
+  const previousIds = before && listFieldIds(before);
+  const proposedIds = listFieldIds(after);
   return proposedIds?.every((id) => previousIds?.includes(id)) === true;
 }
 

@@ -45,11 +45,9 @@ export type ReplayResult = Outline | { conflict: readonly PathStep[] };
  */
 export function replayEdits(base: StoredValue, proposed: StoredValue, current: StoredValue): ReplayResult {
   if ([base, proposed, current].some(isWholeSecret)) return { conflict: [] };
-  const [baseOutline, proposedOutline, currentOutline] = [base, proposed, current].map(getOutline) as [
-    Outline,
-    Outline,
-    Outline,
-  ];
+  const baseOutline = getOutline(base);
+  const proposedOutline = getOutline(proposed);
+  const currentOutline = getOutline(current);
   const rotate = createRotationMapper(baseOutline.value, currentOutline.value);
   const conflicts: (readonly PathStep[])[] = [];
   const value =
@@ -127,15 +125,17 @@ function getOutline({ value }: StoredValue): Outline {
 
 /** Returns a function that gives an outline the generated values that were rotated between `base` and `current`. */
 function createRotationMapper(base: Value, current: Value): (outline: Value) => Value {
-  const [baseRecipes, currentRecipes] = [base, current].map((outline) => {
+  const indexRecipes = (outline: Value) => {
     const recipes = listMarkers(outline).filter(({ tag }) => tag === '!generate');
     return new Map(recipes.map(({ marker }) => [getGeneratedState(marker)?.id, marker]));
-  });
+  };
+  const baseRecipes = indexRecipes(base);
+  const currentRecipes = indexRecipes(current);
   return (outline) =>
     mapMarkers(outline, ({ tag, marker }) => {
       const state = tag === '!generate' ? getGeneratedState(marker) : undefined;
-      const before = baseRecipes?.get(state?.id);
-      const after = currentRecipes?.get(state?.id);
+      const before = baseRecipes.get(state?.id);
+      const after = currentRecipes.get(state?.id);
       if (state === undefined || before === undefined || after === undefined) return marker;
       const isRotated =
         isSame(state, getGeneratedState(before)) && isSame(getRecipe(before), getRecipe(after));
@@ -156,16 +156,16 @@ function mergeThreeWay(
     conflicts.push(path);
     return current;
   }
-  const [baseFields, proposedFields, currentFields] = [base, proposed, current].map(
-    (mapping) => new Map(orderedEntries(mapping)),
-  );
+  const baseFields = new Map(orderedEntries(base));
+  const proposedFields = new Map(orderedEntries(proposed));
+  const currentFields = new Map(orderedEntries(current));
   const keys = new Set([current, proposed, base].flatMap(listKeys));
   return toOrderedObject(
     [...keys].flatMap((key): [string, Value][] => {
       const value = mergeThreeWay(
-        baseFields?.get(key),
-        proposedFields?.get(key),
-        currentFields?.get(key),
+        baseFields.get(key),
+        proposedFields.get(key),
+        currentFields.get(key),
         [...path, key],
         conflicts,
       );

@@ -18,7 +18,8 @@ export function buildRevocationRecord(
   nowMs: number,
   maxAgeS: number,
 ): Omit<ApiTokenRecord, 'tick'> {
-  const [kind, text] = 'sub' in target ? (['sub', target.sub] as const) : (['jti', target.jti] as const);
+  const kind = 'sub' in target ? 'sub' : 'jti';
+  const text = 'sub' in target ? target.sub : target.jti;
   return {
     id: toRevocationId(kind, text),
     hash: '',

@@ -65,7 +65,8 @@ function toComparable({ value, isSecret, isMarked }: OutlineResolution): Value {
 
 /** Secrets are masked before rows are compared, so minions with different secrets share a row. */
 function toMaskedRow(path: string, { before, after }: Pick<ValueChange, 'before' | 'after'>): PillarDiffRow {
-  const [hadSecret, hasSecret] = [before, after].map(containsSecret);
+  const hadSecret = containsSecret(before);
+  const hasSecret = containsSecret(after);
   const shown: PillarDiffRow['shown'] = { path };
   if (before !== undefined) shown.before = maskPreviousValue(before, after);
   if (after !== undefined) shown.after = maskSecrets(after);

@@ -260,9 +260,10 @@ test('a whole secret that only moves does not change, although it is encrypted a
 
 test('reordered keys are not a changed secret, and do not show a value that becomes one', () => {
   const diffRows = (before: object, after: object) => {
-    const [previous, current] = [before, after].map(
-      (value) => ({ value: fromPlain(value), isSecret: true, isMarked: true }) as OutlineResolution,
-    );
+    const toResolution = (value: object) =>
+      ({ value: fromPlain(value), isSecret: true, isMarked: true }) as OutlineResolution;
+    const previous = toResolution(before);
+    const current = toResolution(after);
     return diffMergedPillar('db', previous, current).rows.map(({ shown }) => [
       shown.path,
       stringifyOrdered(shown.before ?? null),

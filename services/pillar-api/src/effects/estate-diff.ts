@@ -81,8 +81,9 @@ export async function readEstateDiff(view: EstateView, mutations: readonly Mutat
     ...new Set(masterEnvs).symmetricDifference(new Set(fleets[1].envs.get(id))),
   ]);
   const joined = [...minions[1]].flatMap(([key, after]) => {
-    const lists = [stored.get(key)?.collections ?? [], after?.collections ?? []];
-    return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
+    if (after === undefined) return [];
+    const previousIds = stored.get(key)?.collections ?? [];
+    return previousIds.join() === after.collections.join() ? [] : [...previousIds, ...after.collections];
   });
   const branches = listBranchScopes(fleets, [...moved, ...joined]);
   const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));
