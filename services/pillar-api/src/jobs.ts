@@ -257,7 +257,7 @@ export function healthJobs(deps: PickDeps<'store' | 'telemetry' | 'examine' | 'e
       run: async () => void (await deps.examine(startCall(5000))),
       logFailure: (error) => telemetry.jobFailed('measureHealth', error),
     },
-    // Looks again sooner while the states of minions are unknown, as they are at startup.
+    // Refreshes sooner while the states of minions are unknown, as they are at startup.
     watchMinionReports: {
       everyMs: 10_000,
       async run({ signal }) {

@@ -40,7 +40,7 @@ export async function* findOldTokens({ store }: Estate, beforeMs: number): Async
   const neededIds = await findNeededTokens(store, tokens);
   for (const token of tokens) {
     const { id, tick: expect, expiresAtMs = NEVER, lastUsedAtMs = 0 } = token;
-    // An ended token marks a retired bootstrap token, or a deletion that crypto-kms has yet to hear of.
+    // A force-expired token marks a retired bootstrap token, or a deletion that crypto-kms has yet to hear of.
     if (Math.max(expiresAtMs, lastUsedAtMs) >= beforeMs || isForceExpired(token) || neededIds.has(id))
       continue;
     const mutations = [{ kind: 'token.delete', id, expect }] as const;

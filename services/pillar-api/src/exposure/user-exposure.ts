@@ -26,7 +26,7 @@ type Deps = {
 type AuditSearch = Parameters<typeof searchAudit>[1];
 type AuditPage = Awaited<ReturnType<typeof searchAudit>>;
 
-/** One request's share of the search. The stages add to `found`, and move `position` forward. */
+/** One request's share of the search. The stages add to `results`, and move `position` forward. */
 type Search = Deps & {
   user: string;
   tokens: readonly ApiTokenRecord[];

@@ -13,7 +13,7 @@ import { addMaintenanceFeature } from './maintenance.ts';
 
 export type ApiFeature = ReturnType<typeof addApiFeature>;
 
-/** Adds everything that a process with the `eventsFeature` role leaves out. */
+/** Adds everything that a process with the `events` role leaves out. */
 export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
   const estate = addEstateFeature(base);
   const routes = allRoutes({

@@ -44,7 +44,7 @@ export function resolveTick(
   return laterTicks.reduce((first, tick) => Math.min(first, tick - 1), now);
 }
 
-/** Plans from version marks alone, so it cannot tell yet whether values differ. */
+/** Plans from version metadata alone, so it cannot tell yet whether values differ. */
 export function planScope(pillarenv: string, tick: number, marks: readonly VersionMetadata[]): ScopePlan {
   const plan: ScopePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {

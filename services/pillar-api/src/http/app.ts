@@ -82,7 +82,7 @@ export type AppOptions = {
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
-  /** Set for the `telemetry` role, which lacks most routes. */
+  /** Set for the `events` role, which lacks most routes. */
   isForEvents?: boolean;
   /** The liveness, readiness and metrics routes. */
   opsRoutes: readonly OpsRoute[];

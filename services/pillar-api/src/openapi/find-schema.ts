@@ -26,7 +26,7 @@ export function getJsonSchema(body: Body | undefined): OpenApiSchema | undefined
   return body?.content?.['application/json']?.schema;
 }
 
-/** Returns the schema at a place, such as `GET /keys > items` or `Pillar > tgt_type`, if there is one. */
+/** Returns the schema at a location, such as `GET /keys > items` or `Pillar > tgt_type`, if there is one. */
 export function findSchema(
   document: ApiDocument,
   namedSchemas: ReadonlyMap<string, OpenApiSchema>,

@@ -3,8 +3,8 @@ import { type ApiDocument, findSchema, getJsonSchema, type OpenApiSchema } from 
 
 /**
  * Moves the named schemas into `components`, and refers to them wherever the same schema appears.
- * @param locations the place of each name; see names.ts
- * @throws Error if a place doesn't exist
+ * @param locations the location of each name; see names.ts
+ * @throws Error if a location doesn't exist
  */
 export function shareSchemas(
   inline: object,

@@ -6,7 +6,7 @@ import { readClock } from './record.ts';
 export type ReportReception = 'yes' | 'no' | 'older';
 
 const { silentMs, forgottenMs } = HEALTH_CHECKS.master_reports.limits;
-/** A longer pause between two looks means that this process was suspended, or that its clock was stepped. */
+/** A longer pause between two checks means that this process was suspended, or that its clock was stepped. */
 const MAX_PAUSE_MS = 150_000;
 /** An engine waits this long after an earlier release has refused its report. */
 const REFUSAL_BACKOFF_MS = 3_600_000;
@@ -26,7 +26,7 @@ export function getLastContactMs(report: ReportRow | undefined): number {
 
 /**
  * Returns a function that marks the hosts that have stopped reporting. Call it at least once a minute. Any break in
- * Colonnade's hearing restarts the wait, so an outage or a restart is never blamed on a master.
+ * reception restarts the wait, so an outage or a restart is never blamed on a master.
  */
 export function watchSilence({ store }: { store: EstateStore }) {
   let lastCheckMs = 0;

@@ -12,7 +12,7 @@ import {
 import type { Kms } from '../../kms/kms.ts';
 import type { SchemaEngine } from '../../schemas/schema-engine.ts';
 
-/** One entry of all-checks.ts. It applies at every door, unless entry-points.ts makes an exception. */
+/** One entry of all-checks.ts. It applies at every entry point, unless entry-points.ts makes an exception. */
 export type ChangeCheck = {
   name: string;
   /** The manual's name for the problem that the check finds. */

@@ -6,7 +6,7 @@ import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 
 export type CheckResults = Pick<ChangeOutcome, 'faults' | 'warnings'>;
 
-/** Runs the checks of one step in order, and sorts their findings by the door's verdicts. */
+/** Runs the checks of one step in order, and sorts their findings by the entry point's verdicts. */
 export async function runChangeChecks(
   deps: ChangeCheckDeps,
   step: ChangeCheck['reads'],

@@ -71,7 +71,7 @@ export async function authorizeSecretPlacement(
     carried.get(formatFieldPath(field.path)) !== toMarkerKey(field.marker);
   for (const field of markers.filter(isNew)) {
     if (isSecretReference(field)) await authorizeReferenceTargets(deps, principal, field);
-    // `requireFields` has already checked the original location of a restored recipe.
+    // `authorizeFieldMoves` has already checked the original location of a restored recipe.
     else if (field.tag === '!generate' && (isMoved || !isRestored)) authorizeRecipe(principal, field);
   }
 }
