@@ -221,17 +221,16 @@ function explainTooLarge(
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;
   const envHint = 'for some of its environments with pillarenv';
   const problem = `the explanation of this minion's pillar is over ${limit}`;
-  const [field, reason] =
-    past !== undefined
-      ? ['at', `${problem}: ask ${envHint}`]
-      : omit_values === true
-        ? [
-            'pillarenv',
-            `${problem} even without values (${error.message}): ask ${envHint}, or list the pillars`,
-          ]
-        : [
-            'values',
-            `${problem}: ask with values=omit, or ${envHint}, and fetch large values separately by pid`,
-          ];
-  return new ColonnadeError('unprocessable', `${field}: ${reason}`, { field, cause: error });
+  const toError = (field: string, reason: string) =>
+    new ColonnadeError('unprocessable', `${field}: ${reason}`, { field, cause: error });
+  if (past !== undefined) return toError('at', `${problem}: ask ${envHint}`);
+  if (omit_values === true)
+    return toError(
+      'pillarenv',
+      `${problem} even without values (${error.message}): ask ${envHint}, or list the pillars`,
+    );
+  return toError(
+    'values',
+    `${problem}: ask with values=omit, or ${envHint}, and fetch large values separately by pid`,
+  );
 }

@@ -146,7 +146,9 @@ const plainOutlines = new WeakMap<PillarRecord, Value>();
 function getLayerOutline(layer: PillarRecord): Value {
   const stored = readOutline(layer.value);
   if (stored !== undefined) return stored.value;
-  return plainOutlines.get(layer) ?? plainOutlines.set(layer, valueToOutline(layer.value)).get(layer) ?? null;
+  const outline = plainOutlines.get(layer) ?? valueToOutline(layer.value);
+  plainOutlines.set(layer, outline);
+  return outline;
 }
 
 function getValueAt(value: Value, steps: readonly PathStep[]): Value {

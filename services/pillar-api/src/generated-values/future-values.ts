@@ -17,7 +17,8 @@ export function createFutureSchedule(date: Pick<DateWatch, 'isSetBack'>): Future
   /** When this process first saw each future `made_at`. */
   const firstSeenMs = new Map<number, number>();
   return ({ held, source: { recipe } }) => {
-    const [nowMs, createdMs = 0] = [Date.now(), getMarkerTimeMs(held, 'made_at')];
+    const nowMs = Date.now();
+    const createdMs = getMarkerTimeMs(held, 'made_at') ?? 0;
     if (createdMs - nowMs <= HARMLESS_LEAD_MS) {
       firstSeenMs.delete(createdMs);
       return Infinity;

@@ -46,7 +46,8 @@ export async function compareSchemas(
         throw createInvalidFileError(`${describeFieldPath([], place.name)}: ${error.message}`);
       });
       if (planned.change === undefined) return;
-      const [before, after] = [planned.before, planned.after].map((form) => form && valueToOutline(form));
+      const before = planned.before && valueToOutline(planned.before);
+      const after = planned.after && valueToOutline(planned.after);
       differences.push({ scope, schema: place, line, planned, before, after });
     });
   }

@@ -230,7 +230,8 @@ async function describeMove(
   if (version.op !== 'move' && version.op !== 'restore') return undefined;
   const previous = await store.getVersionBefore(pid, version.tick);
   if (previous === undefined || previous.op === 'delete') return undefined;
-  const [direction, other] = hasArrived ? (['from', previous] as const) : (['to', version] as const);
+  const direction = hasArrived ? 'from' : 'to';
+  const other = hasArrived ? previous : version;
   const name = previous.name === version.name ? undefined : describeFieldPath([], other.name);
   if (previous.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
   return `moved ${direction} ${name === undefined ? '' : `${name} in `}${describePillarenv(other.pillarenv)}`;

@@ -156,7 +156,8 @@ function moveField(
   entry: Entry,
   applies: EntryFilter,
 ): void {
-  const [from, to] = [entry.from.target, entry.to.target] as [PillarReference, PillarReference];
+  const from = entry.from.target as PillarReference;
+  const to = entry.to.target as PillarReference;
   const key = toSideKey(entry.to);
   const source = estate.pillars.get(toSideKey(entry.from));
   const sourceKey =

@@ -140,11 +140,10 @@ async function findOffered(
       fileMarker.path,
       `proposal ${proposal} has this secret at another path, or in a hidden pillar; put the line where the proposal has it`,
     );
-  const [baseField, currentField] = [base, existing].map(
-    (pillar) => getFieldAt(getSecretOutline(pillar), fileMarker.path) ?? null,
-  );
-  const replaces = !isInList(fileMarker.path) && getMarkerTag(currentField ?? null) === '!sealed';
-  if (replaces && !valuesIdentical(baseField ?? null, currentField ?? null))
+  const baseField = getFieldAt(getSecretOutline(base), fileMarker.path) ?? null;
+  const currentField = getFieldAt(getSecretOutline(existing), fileMarker.path) ?? null;
+  const replaces = !isInList(fileMarker.path) && getMarkerTag(currentField) === '!sealed';
+  if (replaces && !valuesIdentical(baseField, currentField))
     throw new FieldError(
       fileMarker.path,
       `the secret was replaced after proposal ${proposal} was made; propose it again`,

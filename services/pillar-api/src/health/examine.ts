@@ -9,8 +9,11 @@ export type HealthExaminer = (call: CallContext) => Promise<HealthExamination>;
 
 export function createHealthExaminer(sources: HealthSources): HealthExaminer {
   const instances = new Map();
-  const getOrCreate: GetOrCreate = (create) =>
-    instances.get(create) ?? instances.set(create, create(sources)).get(create);
+  const getOrCreate: GetOrCreate = (create) => {
+    const instance = instances.get(create) ?? create(sources);
+    instances.set(create, instance);
+    return instance;
+  };
   return async (call) => {
     const evidence = await collectEvidence(sources, getOrCreate, call);
     const checkFindings = await runHealthChecks(ALL_CHECKS, evidence, (error) =>

@@ -22,10 +22,11 @@ export function checkMasterReports({ fleet }: HealthEvidence): HealthFinding[] |
       const warning = `The master ${master} has sent no report from ${hostList}. ${ADVICE} A retired host is forgotten after a week.`;
       return [{ ...finding, warning }];
     }
-    const [urgency, effect] =
-      findSilentSinceMs(report, fleet.nowMs) === undefined
-        ? (['soon', 'It still receives pillars, but its minions may not be refreshed'] as const)
-        : (['now', 'It receives no pillars either, so its minions no longer count as current'] as const);
+    const receivesPillars = findSilentSinceMs(report, fleet.nowMs) === undefined;
+    const urgency = receivesPillars ? 'soon' : 'now';
+    const effect = receivesPillars
+      ? 'It still receives pillars, but its minions may not be refreshed'
+      : 'It receives no pillars either, so its minions no longer count as current';
     const detail = `No report has come from ${hostList}. ${effect}. ${ADVICE}`;
     return [
       { ...finding, problem: { urgency, title: `The master ${master} has stopped reporting`, detail } },

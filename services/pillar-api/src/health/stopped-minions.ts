@@ -92,11 +92,11 @@ async function findStopped(
     const mergedKeys = toLayeredKeys(
       mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
     );
-    return mergedKeys.flatMap((key) =>
-      (isStopName(key.name) && key.layers.every((layer) => listStops(layer).length > 0)
-        ? key.layers.slice(-1)
-        : []
-      )
+    return mergedKeys.flatMap((key) => {
+      const isStop = isStopName(key.name) && key.layers.every((layer) => listStops(layer).length > 0);
+      if (!isStop) return [];
+      return key.layers
+        .slice(-1)
         .flatMap(listStops)
         .filter((stop) =>
           isStopActive(stop, (name) => mergedKeys.find((candidate) => candidate.name === name)),
@@ -105,8 +105,8 @@ async function findStopped(
           minion: formatMinionKey(minion),
           reason: describeStop(stop),
           isPartial: isHiddenKey(key),
-        })),
-    );
+        }));
+    });
   });
 }
 

@@ -32,7 +32,8 @@ test('inserting or removing a list item is a single change', () => {
 test('a different type replaces the whole value, and an identical value is no change', () => {
   assert.deepEqual(diff('[]', '{}').changes, [{ path: '', before: [], after: parseValue('{}') }]);
   assert.deepEqual(diff('"1"', '1').changes, [{ path: '', before: '1', after: 1n }]);
-  const [before, after] = ['{"a":1,"b":2}', '{"b":2,"a":1}'] as const;
+  const before = '{"a":1,"b":2}';
+  const after = '{"b":2,"a":1}';
   assert.deepEqual(diff(before, before).changes, []);
   assert.deepEqual(diff(`{"x":${before}}`, `{"x":${after}}`).changes, [
     { path: '/x', before: parseValue(before), after: parseValue(after) },

@@ -107,21 +107,23 @@ function timeOutRequest({ raw }: FastifyRequest): void {
  */
 export function rejectMalformedRequest(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
-  const [statusLine, detail] =
-    error.code === 'HPE_HEADER_OVERFLOW'
-      ? ['431 Request Header Fields Too Large', 'the headers are too large']
-      : error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-        ? ['408 Request Timeout', 'the request did not arrive in time']
-        : ['400 Bad Request', 'this is not well-formed HTTP'];
-  const status = Number(statusLine?.slice(0, 3));
+  const { status, title, detail } = classifyClientError(error.code);
   const body = JSON.stringify({
     code: 'bad_request',
     detail,
     instance: `urn:uuid:${randomUUID()}`,
     status,
-    title: statusLine?.slice(4),
+    title,
     type: 'urn:colonnade:error:bad_request',
   });
-  const head = `HTTP/1.1 ${statusLine}\r\ncontent-type: application/problem+json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n`;
+  const head = `HTTP/1.1 ${status} ${title}\r\ncontent-type: application/problem+json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n`;
   socket.end(head + body);
+}
+
+function classifyClientError(code: string | undefined): { status: number; title: string; detail: string } {
+  if (code === 'HPE_HEADER_OVERFLOW')
+    return { status: 431, title: 'Request Header Fields Too Large', detail: 'the headers are too large' };
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT')
+    return { status: 408, title: 'Request Timeout', detail: 'the request did not arrive in time' };
+  return { status: 400, title: 'Bad Request', detail: 'this is not well-formed HTTP' };
 }

@@ -89,8 +89,8 @@ function findMismatch(
 }
 
 function describeMismatch(field: string, kind: ValueKind): string {
-  const [other, advice] =
-    kind === 'text' ? ['a number', 'Put the number in quotes'] : ['text', 'Write a number without quotes'];
+  const other = kind === 'text' ? 'a number' : 'text';
+  const advice = kind === 'text' ? 'Put the number in quotes' : 'Write a number without quotes';
   return `compares ${field}, which is ${kind}, with ${other}, so the two are never equal. ${advice}`;
 }
 

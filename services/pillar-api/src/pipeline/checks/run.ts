@@ -13,7 +13,8 @@ export async function runChangeChecks(
   subject: CheckSubject,
   verdicts: CheckVerdicts = getVerdicts(subject.door, subject.actor),
 ): Promise<CheckResults> {
-  const [problems, warnings]: [ChangeProblem[], MergeWarning[]] = [[], []];
+  const problems: ChangeProblem[] = [];
+  const warnings: MergeWarning[] = [];
   for (const { name: check, reads, run } of CHANGE_CHECKS) {
     const verdict = verdicts[check] ?? 'refuse';
     if (reads !== step || verdict === 'skip' || (verdict === 'report' && !subject.showsEffects)) continue;
