@@ -154,7 +154,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.decorateRequest('startedMs', 0);
   app.decorateRequest('problemCode', undefined);
   app.decorateRequest('problemReason', undefined);
-  app.decorateRequest('unparsed', undefined);
+  app.decorateRequest('unparsedBody', undefined);
   app.decorateRequest('outcome', undefined);
   traceRequests(
     app,
