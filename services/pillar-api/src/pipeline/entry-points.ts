@@ -90,7 +90,7 @@ const BULK_RULES = {
   claimsAll: true,
 };
 
-/** The differences of a stored proposal, whichever door it came through. */
+/** The differences of a stored proposal, whichever entry point it came through. */
 const PROPOSAL_RULES = {
   isComplete: true,
   /** approvals/current-rights.ts checks the rights of its author instead of the caller's. */
@@ -108,7 +108,7 @@ export function getEntryPointRules({
   return { ...ENTRY_POINTS[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
 }
 
-/** Whether a check refuses changes at this door, unless it is waived. */
+/** Whether a check refuses changes at this entry point, unless it is waived. */
 export function isCheckEnforced(entryPoint: EntryPoint, check: string): boolean {
   return ENTRY_POINTS[entryPoint].except?.[check] === undefined;
 }

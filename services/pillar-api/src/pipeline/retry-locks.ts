@@ -6,9 +6,9 @@ import { invalidatesBasis } from './claims.ts';
  * Only conflicting changes wait, and only within this process. Correctness depends on the store alone.
  */
 export type RetryLocks = {
-  /** Waits for earlier conflicting turns. Dispose of the result to end the turn. */
+  /** Waits for earlier conflicting locks. Dispose of the result to release the lock. */
   acquire(basis: WriteBasis): Promise<Disposable>;
-  /** Waits for any turns that a commit with this basis would invalidate. */
+  /** Waits for any locks that a commit with this basis would invalidate. */
   waitForConflicts(basis: WriteBasis): Promise<void>;
 };
 

@@ -18,7 +18,7 @@ export async function readRuleBasis(
     return mutations.some(({ kind }) => kind.startsWith('collection.'))
       ? computeRuleBasis(await clock.read())
       : undefined;
-  // Through any other door, a protection holds every inventory of its minions.
+  // Through any other entry point, a protection holds every inventory of its minions.
   const inventoryPut = ENTRY_POINTS[door].passesHarmless
     ? mutations.find((mutation) => mutation.kind === 'inventory.put')
     : undefined;

@@ -85,7 +85,7 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
             });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];
-      // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.
+      // Pillars and memberships are saved separately, so they are checked separately. Nothing can be saved in the past.
       const warnings =
         at === undefined
           ? [

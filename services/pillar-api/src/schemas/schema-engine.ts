@@ -37,7 +37,7 @@ export type SchemaEngine = AsyncDisposable & {
    */
   findNewViolations(caller: string, cases: ValidationCases): Promise<readonly (readonly SchemaViolation[])[]>;
   /**
-   * See `putDefaults`.
+   * See `applyDefaults` in with-defaults.ts.
    * @throws ColonnadeError as for `check`
    */
   putDefaults(

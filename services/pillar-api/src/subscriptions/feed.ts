@@ -28,7 +28,7 @@ export type FeedDeps = BranchDeps & {
 
 type Feed = {
   /**
-   * Moves past a run that has nothing for this subscriber, without any I/O.
+   * Moves past a page that has nothing for this subscriber, without any I/O.
    * @returns whether the job must be woken
    */
   onScanned(source: SourceStream, summary: PageSummary | undefined): boolean;

@@ -14,11 +14,11 @@ export type BacklogRange = {
   owed: number;
   /** None of the owed events was stored before this time. */
   sinceMs: number;
-  /** Set once copying has begun. The stretch then stops growing, so that it can be finished. */
+  /** Set once copying has begun. The range then stops growing, so that it can be finished. */
   isBegun?: true;
 };
 
-/** An inbox's progress. Each stream's stretches are contiguous and start at its position. */
+/** An inbox's progress. Each stream's backlog ranges are contiguous and start at its position. */
 export type InboxProgress = {
   position: StreamPositions;
   backlog: Partial<Record<SourceStream, BacklogRange[]>>;
@@ -67,7 +67,7 @@ export function isStreamLikelyReplaced(
 }
 
 /**
- * Counts the page that follows the stretches.
+ * Counts the page that follows the backlog's ranges.
  * @param range the range that the page covers. The page has fewer events if some were removed
  */
 export function addPageToBacklog(
@@ -92,8 +92,8 @@ export function addPageToBacklog(
 }
 
 /**
- * Subtracts a page from the first stretch.
- * @returns the remaining stretches, and the number of events that turned out to be lost
+ * Subtracts a page from the first range.
+ * @returns the remaining ranges, and the number of events that turned out to be lost
  */
 export function subtractPageFromBacklog(
   [first, ...rest]: readonly [BacklogRange, ...BacklogRange[]],

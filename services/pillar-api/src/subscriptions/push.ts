@@ -167,7 +167,7 @@ export async function openWebhookPush(
       return { pauseMs: STATE_SYNC_MS };
     const freeSlots = isPaused(state) ? 0 : LIMITS.webhookRequests - inFlight.size;
     const waitingEvent = freeSlots === 0 ? undefined : await findWaitingEvent();
-    // Prolonging this request would postpone the event's next regular attempt.
+    // Extending this request's deadline would postpone the event's next regular attempt.
     if (waitingEvent !== undefined) startRequest(waitingEvent, signal, Number.POSITIVE_INFINITY);
     const remainingSlots = waitingEvent === undefined ? freeSlots : freeSlots - 1;
     const waitMs = Math.ceil(

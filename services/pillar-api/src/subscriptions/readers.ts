@@ -39,8 +39,8 @@ async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise
 }
 
 /**
- * Converts an inbox's progress to a `EventReader`. In the range that a full inbox has counted, it needs only the events of
- * the services it subscribes to.
+ * Converts an inbox's progress to an `EventReader`. In the range that a full inbox has counted, it needs only the
+ * events of the services it subscribes to.
  */
 function toEventReader(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,

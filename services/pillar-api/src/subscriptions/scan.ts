@@ -17,7 +17,7 @@ export type PageSummary = {
   subjects: string[];
 };
 
-/** Gets no run if something happened that every feed must look at, such as a hole or a replaced stream. */
+/** Gets no summary if something happened that every feed must look at, such as a hole or a replaced stream. */
 type Listener = (source: SourceStream, summary: PageSummary | undefined) => void;
 type ScanStep = ScannedStream & {
   source: SourceStream;
