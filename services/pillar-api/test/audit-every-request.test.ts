@@ -51,7 +51,8 @@ describe('every HTTP request', () => {
         const response = await sendRaw(
           extraHeaders.includes('Upgrade') ? `${requestHead}, close` : requestHead,
         );
-        const [expectedStatus, reason] = isAuthenticated ? [status, code] : [401, 'unauthorized'];
+        const expectedStatus = isAuthenticated ? status : 401;
+        const reason = isAuthenticated ? code : 'unauthorized';
         assert.match(response, new RegExp(`^HTTP/1.1 ${expectedStatus} `, 'u'));
         assert.match(response, new RegExp(`\r\naudit-id: ${id}\r\n`, 'iu'));
         if (expectedStatus >= 400) assert.match(response, new RegExp(`"code":"${reason}"`, 'u'));

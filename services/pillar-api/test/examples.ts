@@ -18,7 +18,7 @@ export function listExampleSteps(): readonly ExampleStep[] {
   const savedNames = new Set<string>();
   while (waiting.length > 0) {
     const index = waiting.findIndex(({ example }) => isReady(example, savedNames, waiting));
-    const [next] = waiting.splice(index, index < 0 ? 0 : 1);
+    const next = index < 0 ? undefined : waiting.splice(index, 1)[0];
     if (next === undefined)
       throw new Error(`would wait forever: ${waiting.map((step) => step.operation.name)}`);
     for (const name of Object.keys(next.example.keep ?? {})) savedNames.add(name);

@@ -319,12 +319,11 @@ describe('workload identities', () => {
     assert.deepEqual([bare.identity, bare.identity_refused?.code], [null, 'kms_refused']);
     const body = { tpl_id: 'deploy', minions: MINIONS, pillars: [] };
     const sendWithSameKey = () => sendPlain(ann, 'POST', '/tasks', body, { 'idempotency-key': 'twice' });
-    const [first, second] = [toPlainBody(await sendWithSameKey()), toPlainBody(await sendWithSameKey())] as {
-      id: string;
-      identity: Identity;
-    }[];
-    assert.equal(first?.id, second?.id);
-    assert.notEqual(first?.identity.jti, second?.identity.jti);
+    type CreatedTask = { id: string; identity: Identity };
+    const first = toPlainBody(await sendWithSameKey()) as CreatedTask;
+    const second = toPlainBody(await sendWithSameKey()) as CreatedTask;
+    assert.equal(first.id, second.id);
+    assert.notEqual(first.identity.jti, second.identity.jti);
   });
 
   test('another audience can use RS256 and find the key through discovery', async () => {

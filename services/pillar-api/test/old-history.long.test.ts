@@ -90,7 +90,8 @@ for (const { name, open, pillars, skip } of STORES) {
       baselineCounts.set(readName, await count(read));
     for (const [readName, read] of Object.entries(await growHistory(store, pids, 45, 2000)))
       await t.test(readName, async (subtest) => {
-        const [before = 0, after] = [baselineCounts.get(readName), await count(read)];
+        const before = baselineCounts.get(readName) ?? 0;
+        const after = await count(read);
         subtest.diagnostic(`${before} rows, then ${after}`);
         assert.ok(after > 0 && after <= before * 1.2 + 5, `${before} rows, then ${after}`);
       });

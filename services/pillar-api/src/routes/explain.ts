@@ -86,21 +86,14 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];
       // Pillars and memberships are saved separately, so they are checked separately. Nothing can be saved in the past.
-      const warnings =
-        at === undefined
-          ? [
-              ...(membershipPreview?.warnings ?? []),
-              ...(await findWarnings(
-                'membership',
-                moved ? await buildMoveMutations(estate.store, moved) : [],
-              )),
-              ...(await findWarnings(
-                'pillar',
-                await buildPreviewMutations(estate.store, previewChanges),
-                minionScopes,
-              )),
-            ]
-          : [];
+      const warnings: string[] = [];
+      if (at === undefined) {
+        warnings.push(...(membershipPreview?.warnings ?? []));
+        const moveMutations = moved ? await buildMoveMutations(estate.store, moved) : [];
+        warnings.push(...(await findWarnings('membership', moveMutations)));
+        const pillarMutations = await buildPreviewMutations(estate.store, previewChanges);
+        warnings.push(...(await findWarnings('pillar', pillarMutations, minionScopes)));
+      }
       return respond(rest, {
         ...explanation,
         ...(warnings.length > 0 && { warnings }),

@@ -76,7 +76,7 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         const record = requireAllFields('minion.put', { ...placement, registeredBy });
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
         const { clock, warnings } = await estate.submit({ door: 'membership', actor, mutations });
-        warnings.push(...((!isConfirmation && unplacedCheck.warnings) || []));
+        if (!isConfirmation) warnings.push(...(unplacedCheck.warnings ?? []));
         const previousText = before === undefined ? '' : `${explicitCollections.join(', ') || 'none'} → `;
         recordAuditSummary(`collections: ${previousText}${body.collections.join(', ') || 'none'}`);
         const view = {

@@ -132,9 +132,9 @@ function checkRestorable(version: PillarVersion, current: PillarRecord): void {
       'conflict',
       'a restore cannot change a whole secret into a structured value, or the reverse',
     );
-  const [versionKind, currentKind, route] = version.isSecret
-    ? ['sealed', 'plain', 'POST /pillars/{pid}/seal']
-    : ['plain', 'a secret', 'POST /pillars/{pid}/unseal'];
+  const versionKind = version.isSecret ? 'sealed' : 'plain';
+  const currentKind = version.isSecret ? 'plain' : 'a secret';
+  const route = version.isSecret ? 'POST /pillars/{pid}/seal' : 'POST /pillars/{pid}/unseal';
   throw new ColonnadeError(
     'conflict',
     `this version is ${versionKind} but the pillar is ${currentKind}: change that first with ${route}`,

@@ -131,7 +131,8 @@ async function checkParts(
     if (states.length > 1 && performance.now() > deadlineMs) break;
   }
   // Check the final state first. The intermediate ones matter only if a reference or a schema depends on the pillars.
-  for (const [i, mutations] of [...states.splice(-1), ...states].entries()) {
+  const orderedStates = [...states.slice(-1), ...states.slice(0, -1)];
+  for (const [i, mutations] of orderedStates.entries()) {
     const outcome = await estate.preview({ door: 'pillar', actor, mutations });
     assertChecksPassed(outcome);
     if (i === 0 ? outcome.effects === undefined : performance.now() > deadlineMs) return;

@@ -125,9 +125,8 @@ export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () =
       const error = new ColonnadeError('unavailable', 'pillar-api is stopping');
       stopError = error;
       for (const [service, queue] of queues) {
-        const { plain = [], asked: requests = [] } = Object.groupBy(
-          queue.waiting.splice(0),
-          ({ publication }) => (publication.isPlain ? 'plain' : 'asked'),
+        const { plain = [], requests = [] } = Object.groupBy(queue.waiting.splice(0), ({ publication }) =>
+          publication.isPlain ? 'plain' : 'requests',
         );
         for (const { publication } of requests) refuse(publication, error);
         if (plain.length > 0) steps.dropped(service, plain.length, error);

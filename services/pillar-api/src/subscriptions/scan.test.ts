@@ -20,7 +20,8 @@ function createFakeBus(seqs: number[], log: string[]): PageBus {
 }
 
 test('subscriptions are checked between reading a page and handing it on, and a hole or a new stream wakes all', async () => {
-  const [seqs, log]: [number[], string[]] = [[1], []];
+  const seqs = [1];
+  const log: string[] = [];
   const scan = createStreamScanner(createFakeBus(seqs, log), async () => void log.push('check'));
   using _listening = scan.listen((_, summary) =>
     log.push(summary ? `${summary.afterSeq}-${summary.untilSeq}` : 'all'),

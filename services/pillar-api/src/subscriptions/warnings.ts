@@ -36,8 +36,7 @@ function findPatternWarning(pattern: string, services: readonly ServiceRecord[])
 }
 
 function formatNames(names: readonly string[]): string {
-  return (
-    [...names.slice(0, MAX_LISTED_NAMES), ...(names.length > MAX_LISTED_NAMES ? ['…'] : [])].join(', ') ||
-    'none'
-  );
+  const listedNames = names.slice(0, MAX_LISTED_NAMES);
+  if (names.length > MAX_LISTED_NAMES) listedNames.push('…');
+  return listedNames.join(', ') || 'none';
 }

@@ -5,7 +5,12 @@ import { type KmsKey, listBarredKids } from './plan.ts';
 
 /** These errors mean that the KMS changed nothing. */
 const REFUSAL_CODES: ReadonlySet<ErrorCode> = new Set([
-  ...(['kms_refused', 'forbidden', 'unauthorized', 'bad_request', 'not_found', 'conflict'] as const),
+  'kms_refused',
+  'forbidden',
+  'unauthorized',
+  'bad_request',
+  'not_found',
+  'conflict',
 ]);
 
 /** How long a killed process can block the next request. */
