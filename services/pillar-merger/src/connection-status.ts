@@ -1,4 +1,4 @@
-/** A shorter fault is normal while a merger starts, Redis restarts or Sentinel fails over. */
+/** A shorter failure is normal while a merger starts, Redis restarts or Sentinel fails over. */
 const LASTING_FAILURE_MS = 15_000;
 
 /** Tracks whether a connection is usable, and reports each change. */

@@ -87,7 +87,7 @@ export function createOutcomeReporter({
 
   async function send(budgetMs = SEND_TIMEOUT_MS): Promise<void> {
     const startedMs = nowMs();
-    // In key order, each part touches few of the store's pages.
+    // In key order, each batch touches few of the store's pages.
     const entries = [...unsent].sort(([a], [b]) => (a < b ? -1 : 1));
     if (entries.length === 0 && lastServedMs.size > 0) await sendBatch([], budgetMs);
     for (let offset = 0; offset < entries.length; offset += LIMITS.pageRows)
@@ -125,7 +125,7 @@ export function createOutcomeReporter({
   };
 }
 
-/** Returns a channel's events, with each request's outcome also noted in `outcomes`. */
+/** Returns a channel's telemetry, with each request's outcome also recorded in `outcomes`. */
 export function withBridgeOutcomes<E extends { outcome(outcome: EntryOutcome): void }>(
   telemetry: E,
   outcomes: OutcomeReporter,

@@ -25,7 +25,7 @@ type BridgeOptions = MergeHandler & {
   listMasters: () => Promise<readonly string[]>;
   openSeal: HandleEntryDeps['openSeal'];
   forwardStatus: HandleEntryDeps['forwardStatus'];
-  /** Wakes the job that calls `session.beat`. */
+  /** Wakes the job that calls `session.heartbeat`. */
   wakeSession(): void;
   /** While this is true, the bridge finishes its requests but takes no new ones. */
   isStandingDown(): boolean;

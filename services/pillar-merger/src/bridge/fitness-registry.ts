@@ -3,7 +3,7 @@ import { withTimeout } from '@colonnade/service-kit';
 import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 
-/** Longer than the time between two checks, but shorter than a fault must last, in case all mergers share the fault. */
+/** Longer than the time between two checks, but shorter than a failure must last, in case all mergers share it. */
 const FITNESS_TTL_MS = 5000;
 const REPLY_TIMEOUT_MS = 1000;
 

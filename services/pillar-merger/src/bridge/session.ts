@@ -10,13 +10,13 @@ import type { RequestStreams } from './streams.ts';
 /** Tracks whether the bridge can use the Redis that it is connected to. */
 export type BridgeSession = Disposable & {
   /**
-   * Prepares the connection if necessary, and signals that a merger is alive. Never rejects, but sets `fault` on
-   * failure.
+   * Prepares the connection if necessary, and signals that a merger is alive. Never rejects, but sets `failure`
+   * instead.
    */
   heartbeat(): Promise<void>;
   /** The reason why Redis cannot be used, if any. */
   readonly failure: string | undefined;
-  /** Returns `fault` once it has lasted too long to be a startup or a failover. */
+  /** Returns `failure` once it has lasted too long to be a startup or a failover. */
   getLastingFailure(): string | undefined;
   /** Makes the session prepare Redis again, for when Redis has lost the functions or consumer groups. */
   invalidate(): void;

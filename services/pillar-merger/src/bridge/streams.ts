@@ -35,8 +35,8 @@ export function createRequestStreams(
     await Promise.all(knownMasters.map((master) => repairMasterStream(redis, master)));
   };
   /**
-   * Removes deleted masters from Redis once `deletedRetentionMs` has passed and their stream is empty. Returns the deleted
-   * masters that must still be read.
+   * Removes deleted masters from Redis once `deletedRetentionMs` has passed and their stream is empty. Returns the
+   * deleted masters that must still be read.
    */
   const pruneDeletedMasters = async (
     redis: Redis,

@@ -12,7 +12,7 @@ export type SecretGroup = { name: string; records: readonly PillarRecord[] };
 
 export type BundleCache = {
   /**
-   * Returns a part's bundles. There is only one unless the part is too large for a message.
+   * Returns a group's bundles. There is only one unless the group is too large for a message.
    * @throws ColonnadeError from crypto-kms or the bus
    */
   get(group: SecretGroup, requester: SecretRequester, call: CallContext): Promise<readonly Bundle[]>;
@@ -45,7 +45,7 @@ function getRecordIdentity(record: PillarRecord): { serial: number; groupKey: st
   return identity;
 }
 
-/** Groups a merge's secrets into parts. Minions that get the same secrets from a scope share a part. */
+/** Minions that get the same secrets from a scope share a group. */
 export function groupSecrets(secrets: readonly PillarRecord[]): SecretGroup[] {
   const recordsByGroup = Map.groupBy(secrets, (record) => getRecordIdentity(record).groupKey);
   return Array.from(recordsByGroup.values(), (records) => ({

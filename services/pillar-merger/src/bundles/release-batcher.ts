@@ -41,14 +41,14 @@ type BatchMember = {
 };
 
 /**
- * The longest that a group waits for the previous group's response, so that one slow response doesn't hold up other
+ * The longest that a batch waits for the previous batch's response, so that one slow response doesn't hold up other
  * merges.
  */
 const MAX_WAIT_MS = 10;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their group. */
+/** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their batch. */
 export function createReleaseBatcher(release: ReleaseKeys): OpenBundles {
   let members: BatchMember[] = [];
   let bundleCount = 0;

@@ -22,7 +22,7 @@ type ListenerOptions = MergeHandler & {
   tokensDir: string;
   concurrency: number;
   claimIdleMs: number;
-  /** Wakes the job that calls `beat`. */
+  /** Wakes the job that calls `heartbeat`. */
   wake(): void;
   /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
   isStandingDown(): boolean;

@@ -7,13 +7,13 @@ import type { RequestClaims } from './claims.ts';
 
 /** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */
 export type SaltBoxSubscription = Disposable & {
-  /** Subscribes, and detects a hung connection. Never rejects, but sets `getFailure` on failure. */
+  /** Subscribes, and detects a hung connection. Never rejects, but reports failures through `getFailure`. */
   heartbeat(): Promise<void>;
   /** The reason why the subscription is not working, if any. */
   getFailure(): string | undefined;
-  /** The fault, or else the channel's number of subscribers at the last beat. */
+  /** The failure, or else the channel's number of subscribers at the last heartbeat. */
   vitals(): ServiceVitals;
-  /** Reports a failed command, so that the next beat checks the permissions again. */
+  /** Reports a failed command, so that the next heartbeat checks the permissions again. */
   fail(error: unknown): void;
 };
 

@@ -103,7 +103,7 @@ export type NodeSession = AsyncDisposable & {
   readManifest(access: NodeSessionAccess): Promise<string>;
   /** Reads the backup of the original file, which is stored next to the journal. */
   readPrevious(access: NodeSessionAccess): Promise<string>;
-  /** Checks the API server at the address that the latest `look` found. */
+  /** Checks the API server at the address that the latest `readFacts` found. */
   inspectServer(access: NodeSessionAccess): Promise<ApiServerState>;
   isReady(access: NodeSessionAccess): Promise<boolean>;
   /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
