@@ -14,14 +14,13 @@ const REASON = { 'colonnade-reason': 'Testing' };
 /** Tests what an approval covers and how proposals age, on the store that `getStoreEnv` configures. */
 export function defineProposalTests(getStoreEnv: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
-  let [editor, lead] = [] as unknown as [ApiClient, ApiClient];
+  let editor: ApiClient;
+  let lead: ApiClient;
 
   before(async () => {
     world = await startApiWorld({ env: await getStoreEnv(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
-    [editor, lead] = [
-      await world.createClient(['editor'], 'editor'),
-      await world.createClient(['viewer'], 'lead'),
-    ];
+    editor = await world.createClient(['editor'], 'editor');
+    lead = await world.createClient(['viewer'], 'lead');
     await sendOk('POST /masters', { id: 'east' }, {}, world.admin);
     await sendOk('PUT /review', { enabled: true }, IF_MATCH_ANY, world.admin);
   });

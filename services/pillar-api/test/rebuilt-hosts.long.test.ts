@@ -31,7 +31,8 @@ before(async () => {
     ...(await world.createToken([role], sub)),
     url: world.api.url,
   });
-  [admin, lead] = [await createUser('admin', 'ann'), await createUser('viewer', 'lead')];
+  admin = await createUser('admin', 'ann');
+  lead = await createUser('viewer', 'lead');
   masterToken = Object((await sendOk(admin, 'POST /masters', { id: 'edge' })).token).token;
   await sendOk(admin, 'PUT /review', { enabled: true });
 });

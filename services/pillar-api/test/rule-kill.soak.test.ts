@@ -7,8 +7,8 @@ import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/s
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
-/** A 1 MiB transaction holds 512 changes. */
 const FILES = 3;
+/** A 1 MiB transaction holds 512 changes, so one file's minions fit in it, but not all of them together. */
 const MINIONS_PER_FILE = 300;
 
 test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {

@@ -22,7 +22,8 @@ const EXAMPLES = ['--phases', 'examples'];
 /**
  * The admin and the identities get more requests than other callers, because their requests pass the permission check.
  */
-const [DEEP, SHALLOW] = isSoakTest ? [THOROUGH, BRIEF] : [BRIEF, EXAMPLES];
+const DEEP = isSoakTest ? THOROUGH : BRIEF;
+const SHALLOW = isSoakTest ? BRIEF : EXAMPLES;
 const MIN_ADMITTED = isSoakTest ? 3000 : 400;
 const TEST_OPTIONS = { timeout: 900_000 };
 

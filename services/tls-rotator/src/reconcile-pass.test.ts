@@ -57,7 +57,8 @@ describe('work in progress', () => {
   test('is superseded by a new source, or by a new spec that still gives access to the nodes', () => {
     const first = buildIngress({ ssh, enabled: true });
     const spec = parseSpec(first);
-    let [latest, version]: [IngressTls | undefined, string] = [first, '1'];
+    let latest: IngressTls | undefined = first;
+    let version = '1';
     const watches = {
       secretsNamed: () => ({ get: () => ({ resourceVersion: version }) }),
       ingresses: { get: () => latest },

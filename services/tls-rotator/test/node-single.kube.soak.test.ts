@@ -128,7 +128,8 @@ describe("a control plane whose only API server is the rotator's own", {
   });
 
   test('is reached through OpenSSH when only its host certificate authority is pinned', async () => {
-    const [authority, host] = ['host-authority', 'host_ed25519'].map((name) => path.join(node.dir, name));
+    const authority = path.join(node.dir, 'host-authority');
+    const host = path.join(node.dir, 'host_ed25519');
     runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${authority}`);
     runTool('ssh-keygen', '-q', '-s', `${authority}`, '-h', '-I', 'one', '-n', node.address, `${host}.pub`);
     await appendFile(path.join(node.dir, 'sshd_config'), `HostCertificate ${host}-cert.pub\n`);

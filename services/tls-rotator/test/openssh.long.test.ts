@@ -228,9 +228,8 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   });
 
   test('closes the connection when its owner exits, even by SIGKILL', async () => {
-    const [openssh, hosts] = ['ssh/openssh.ts', 'ssh/known-hosts.ts'].map((name) =>
-      JSON.stringify(path.join(import.meta.dirname, '../src', name)),
-    );
+    const openssh = JSON.stringify(path.join(import.meta.dirname, '../src/ssh/openssh.ts'));
+    const hosts = JSON.stringify(path.join(import.meta.dirname, '../src/ssh/known-hosts.ts'));
     const { knownHosts: _, ...rest } = await buildTarget();
     const script = `import { connectOpenSsh } from ${openssh}; import { parseKnownHosts } from ${hosts};
       const [rest, pins] = process.argv.slice(1);

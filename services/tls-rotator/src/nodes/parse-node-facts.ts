@@ -20,7 +20,10 @@ export function parseNodeFacts(text: string, file: string): NodeFacts & { words:
   const findRows = (keyword: string) =>
     lines.map((line) => line.split(' ')).flatMap(([first, ...rest]) => (first === keyword ? [rest] : []));
   const findRow = (keyword: string) => findRows(keyword)[0];
-  const [manifest, ca, journal, savedLog] = ['manifest', 'ca', 'journal', 'saved-log'].map(findRow);
+  const manifest = findRow('manifest');
+  const ca = findRow('ca');
+  const journal = findRow('journal');
+  const savedLog = findRow('saved-log');
   if (lines.at(-1) !== 'end' || manifest === undefined)
     throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
   const pod = parsePod(decodeBase64(manifest[2]));

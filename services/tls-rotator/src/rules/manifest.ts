@@ -42,12 +42,14 @@ export function parsePod(text: string): Pod | undefined {
 
 /** Whether the kubelet would run only one of two manifests. */
 export function isSamePod(first: Pod | undefined, second: Pod | undefined): boolean {
-  const [a, b] = [first, second].map((pod) =>
-    pod?.kind === 'Pod' && pod.metadata?.name
-      ? `${pod.metadata.namespace || 'default'}/${pod.metadata.name}`
-      : undefined,
-  );
-  return a !== undefined && a === b;
+  const firstKey = getPodKey(first);
+  const secondKey = getPodKey(second);
+  return firstKey !== undefined && firstKey === secondKey;
+}
+
+function getPodKey(pod: Pod | undefined): string | undefined {
+  if (pod?.kind !== 'Pod' || !pod.metadata?.name) return undefined;
+  return `${pod.metadata.namespace || 'default'}/${pod.metadata.name}`;
 }
 
 /**

@@ -14,7 +14,8 @@ const CONTAINER_LOGS = '/var/log/pods/*/kube-apiserver';
 export function describeDuplicateManifests({ rivals = [] }: NodeFacts): string | undefined {
   if (rivals.length === 0) return undefined;
   const overflow = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
-  const [verb, pronoun] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
+  const verb = rivals.length === 1 ? 'defines' : 'define';
+  const pronoun = rivals.length === 1 ? 'it' : 'them';
   return `${rivals.slice(0, 3).join(', ')}${overflow} ${verb} the same pod as the manifest, so the kubelet may run ${pronoun} instead. Move ${pronoun} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
 }
 

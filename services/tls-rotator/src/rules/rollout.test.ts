@@ -13,10 +13,8 @@ describe("a node's CA bundle", { skip }, () => {
   let newer = '';
   before(async () => {
     dir = await tempDir('trust');
-    [older, newer] = ['older', 'newer'].map((name) => `${createTestCa(dir.path, name).cert.trim()}\n`) as [
-      string,
-      string,
-    ];
+    older = `${createTestCa(dir.path, 'older').cert.trim()}\n`;
+    newer = `${createTestCa(dir.path, 'newer').cert.trim()}\n`;
   });
   after(() => dir[Symbol.asyncDispose]());
 
