@@ -41,7 +41,7 @@ export function computeBaselineRatio({ ours, floor }: Pick<BenchRow, 'ours' | 'f
   return floor === undefined || floor.median === 0 ? undefined : ours.median / floor.median;
 }
 
-/** Adds a goal for the ratio of a row to its baseline. `label` is a label to print before the number. */
+/** Adds a goal for the ratio of a row to its baseline. `label` is printed before the number. */
 export function withRatioGoal(
   row: Omit<BenchRow, 'goal' | 'floor' | 'floorIs'> & { floor: Spread; floorIs: string },
   goal: ({ atMost: number } | { atLeast: number }) & { label?: string },

@@ -166,7 +166,7 @@ export async function fillFleet({ stack }: TestStack): Promise<void> {
   await writeAll(store, 1000, (index) => create('databases', 3 * index));
 }
 
-/** Adds a minion whose master serves generations, and a value of `motd` that the hook GATE refuses. */
+/** Adds a minion whose master serves generations, and a value of `motd` that `GATE_HOOK` refuses. */
 export async function holdBackValue(world: TestStack): Promise<void> {
   const write = createEstateWriter(world.api);
   const minion = { master: 'salt-west', minion_id: 'vault-1.example' };

@@ -9,7 +9,7 @@ import { interleaveTrials } from '../measure.ts';
 
 const FEW_MINIONS = 1000;
 const MANY_MINIONS = 10_000;
-/** The number of entries, of about 100 bytes each, in the pillar that all minions share. */
+/** The number of entries, of about 100 bytes each, in the shared pillar of a light and a heavy estate. */
 const LIGHT = 20;
 const HEAVY = 500;
 const ROLES = 20;

@@ -22,7 +22,7 @@ export const sampleValues = {
   paths: ['/', '/api', '/api/v1', '/apis', '/version', '/healthz', '/healthz/etcd', '/metrics', '/*', ''],
 } as const;
 
-/** Patterns that a rule may use in addition to the literal words. */
+/** Patterns that a rule may use in addition to the sample values. */
 export const rulePatterns = {
   resources: [
     ...sampleValues.resources,
