@@ -17,7 +17,9 @@ test("a service's vitals list its client certificate with its other certificates
   await using nats = await startTestNats({
     configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }`,
   });
-  const [servers, name, nkeySeed] = [nats.url, 'hook-runner', createUserNkey().seed] as const;
+  const servers = nats.url;
+  const name = 'hook-runner';
+  const nkeySeed = createUserNkey().seed;
   await using bus = await connectBus({ servers, user: name, name, nkeySeed, logger: console, ...tls });
   const readVitals = async () => ({ certificates: [{ name: 'other', is_ca: false, ends_at_ms: 1 }] });
   await using _active = await bus.serve({ name, version: '1.0.0', description: '', readVitals }, []);

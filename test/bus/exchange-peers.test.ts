@@ -102,7 +102,9 @@ test('a pillar-api that stands down takes no logins or publications until it ret
   });
   async function toggle(): Promise<void> {
     const previousChange = change;
-    [standsDown, change, handledCounts] = [!standsDown, new AbortController(), { logins: 0, events: 0 }];
+    standsDown = !standsDown;
+    change = new AbortController();
+    handledCounts = { logins: 0, events: 0 };
     previousChange.abort();
     await api.ping();
   }

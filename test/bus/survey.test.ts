@@ -71,7 +71,8 @@ test('a process that stands down leaves its queue group but is still listed, and
   let change = new AbortController();
   const toggle = async () => {
     const previousChange = change;
-    [standsDown, change] = [!standsDown, new AbortController()];
+    standsDown = !standsDown;
+    change = new AbortController();
     previousChange.abort();
     await waitFor('the server to know', () => kms.ping().then(() => true));
   };

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
 import { findLeader } from './failover.ts';
-import type { SimulatedHost, SimulatedHosts } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
 import { countHookRuns, installForTraffic, runWithTraffic } from './traffic.ts';
 
@@ -25,7 +25,9 @@ const FREE_DISK = `systemctl stop filler; rm ${DISK}/filler; mount -o remount,si
 
 describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_000 }, () => {
   let site: Site;
-  let [a, b, c] = [] as unknown as SimulatedHosts['all'];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
+  let c: SimulatedHost;
 
   before(async () => {
     site = await startSite();

@@ -3,14 +3,15 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
-import type { SimulatedHosts } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { type OutsideMongodb, startOutsideMongodb } from './outside-mongodb.ts';
 import { stageRuntimeArchive } from './runtime-archive.ts';
 import { HOOK_LOG, LONG_WAIT, type Site, type SiteContents, skipWithoutSite, startSite } from './site.ts';
 
 describe('an installation on one host', { skip: await skipWithoutSite(), timeout: 2_400_000 }, () => {
   let site: Site;
-  let [a, b] = [] as unknown as SimulatedHosts['all'];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
   let backedUp: SiteContents;
   let outside: OutsideMongodb;
 

@@ -41,7 +41,9 @@ const REVEAL = 'colonnade pillar reveal password --root';
 describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () => {
   const resources = new AsyncDisposableStack();
   let running = new AsyncDisposableStack();
-  let [operator, issuer, bus] = [] as unknown as [Operator, OidcIssuer, RealBus];
+  let operator: Operator;
+  let issuer: OidcIssuer;
+  let bus: RealBus;
   let url = '';
   let apiUrl = '';
   let recovery = '';

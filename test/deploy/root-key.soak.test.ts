@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
-import type { SimulatedHosts } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { buildPeopleConfig, signInAs } from './oidc-sign-in.ts';
 import type { Operator } from './operator.ts';
 import { assertNoKeyCopy, installTpm, protectWithTpm } from './root-key.ts';
@@ -32,7 +32,8 @@ exit $code`;
 describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b] = [] as unknown as SimulatedHosts['all'];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
   const readCurrentKey = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
   const assertReveals = async () =>
     assert.match(await site.retryCommand('colonnade pillar reveal password --root'), /first/u);

@@ -12,7 +12,10 @@ const INSTANCES = { 'pillar-api': 2, 'pillar-merger': 4 };
 describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_600_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c, d] = [] as unknown as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
+  let c: SimulatedHost;
+  let d: SimulatedHost;
   const writeConfigForHosts = (hosts: readonly SimulatedHost[], overrides: object = {}) =>
     site.writeSiteConfig({
       hosts: hosts.map(({ address }) => address),

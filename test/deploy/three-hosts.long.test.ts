@@ -12,7 +12,7 @@ import { hostExamples } from '../examples/examples.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
-import type { SimulatedHost, SimulatedHosts } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { type Operator, recomputeBackupChecksums } from './operator.ts';
 import { BUILD_SECOND_RELEASE } from './second-release.ts';
 import { cutLinkDuringSaltRequests } from './silent-host.ts';
@@ -26,7 +26,9 @@ async function assertRunsSecondRelease(host: SimulatedHost, services: readonly s
 describe('an installation on three hosts', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c] = [] as unknown as SimulatedHosts['all'];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
+  let c: SimulatedHost;
   let backedUp: SiteContents;
   const untriedExamples = new Set(hostExamples);
 

@@ -13,7 +13,10 @@ describe('four hosts installed by the last release', {
 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c, d] = [] as unknown as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
+  let a: SimulatedHost;
+  let b: SimulatedHost;
+  let c: SimulatedHost;
+  let d: SimulatedHost;
 
   before(async () => {
     site = await startSite(4);

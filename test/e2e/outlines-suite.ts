@@ -392,11 +392,12 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     };
     await world.api.call('PUT', '/collections/lean/rule', fromPlain(rule), { 'if-match': '*' });
     await write.collection('full');
-    const [full, lean] = ['full', 'lean'].map((id) => ({ tgt_type: 'collection', collection_id: id }));
+    const full = { tgt_type: 'collection', collection_id: 'full' };
+    const lean = { tgt_type: 'collection', collection_id: 'lean' };
     await write.moveCollection('lean', 'full');
-    await create(full as object, 'colonnade_merge', 'listen: deep');
-    await create(full as object, 'listen', '{http: 80, https: 443}');
-    const { pid } = await create(lean as object, 'listen', 'http: !remove');
+    await create(full, 'colonnade_merge', 'listen: deep');
+    await create(full, 'listen', '{http: 80, https: 443}');
+    const { pid } = await create(lean, 'listen', 'http: !remove');
     const fetchListen = async (minionId: string) => {
       const reply = await master.requestPillar({ minionId, pillarenv: 'auto' });
       return reply.ok ? toPlainBody({ value: reply.pillar }).listen : reply.error.message;

@@ -6,7 +6,8 @@ import { holdLease } from '../../packages/service-kit/src/jobs/index.ts';
 import { buildAad } from '../../services/crypto-kms/src/context.ts';
 import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 
-export const [OLD_KID, NEW_KID] = ['pillars-v1', 'pillars-v2'] as const;
+export const OLD_KID = 'pillars-v1';
+export const NEW_KID = 'pillars-v2';
 
 /** Returns the keys of a KMS that encrypts with the new version. With `all`, the old version can still decrypt. */
 export function createRewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' = 'all'): KekProvider {

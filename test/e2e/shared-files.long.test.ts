@@ -46,7 +46,8 @@ async function addMaster(id: string): Promise<ApiClient> {
 
 before(async () => {
   world = await startTestStack({ env: { KMS_KEY_PREPUBLISH_S: '1' } });
-  [east, west] = [await addMaster('east'), await addMaster('west')];
+  east = await addMaster('east');
+  west = await addMaster('west');
   await assert.rejects(begin('early'), /SHARED_FILES_MAX_MIB/);
   await provisionSharedFiles(world, 2);
 });

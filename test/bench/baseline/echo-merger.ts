@@ -19,18 +19,16 @@ await commands.xgroup('CREATE', 'floor:req', 'floor', '0', 'MKSTREAM').catch(() 
 process.stdout.write('ready\n');
 for (;;) {
   const streams = (await reader.xreadgroup(
-    ...([
-      'GROUP',
-      'floor',
-      String(process.pid),
-      'COUNT',
-      16,
-      'BLOCK',
-      500,
-      'STREAMS',
-      'floor:req',
-      '>',
-    ] as const),
+    'GROUP',
+    'floor',
+    String(process.pid),
+    'COUNT',
+    16,
+    'BLOCK',
+    500,
+    'STREAMS',
+    'floor:req',
+    '>',
   )) as StreamReadReply;
   for (const [, entries] of streams ?? []) for (const [id] of entries) void handleRequest(id);
 }

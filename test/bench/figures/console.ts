@@ -19,7 +19,8 @@ const LONGEST_FRAME_SCRIPT = `(async () => {
   for (let top = 200, last = await frame(); top < end; top += 200) {
     list.scrollTop = top;
     const now = await frame();
-    [longest, last] = [Math.max(longest, now - last), now];
+    longest = Math.max(longest, now - last);
+    last = now;
   }
   if (!list.textContent.includes('"port": 2999')) throw new Error('the list did not scroll to its last key');
   return Math.round(longest);

@@ -97,7 +97,9 @@ async function measureMinionChange(
   const target = { tgt_type: 'minion', master: MASTER, minion_id: minionId };
   const { pid } = await write.pillar(target, 'own', 'round 0');
   let last = await waitForGeneration(bench, '', 1);
-  const [ours, merges, hooks]: [number[], number[], number[]] = [[], [], []];
+  const ours: number[] = [];
+  const merges: number[] = [];
+  const hooks: number[] = [];
   for (let round = 1; round <= 2 * options.repeats; round++) {
     await write.update(pid, `round ${round}`);
     last = await waitForGeneration(bench, last.id, 1);
@@ -145,21 +147,21 @@ async function measureRootChange(
   const write = createEstateWriter(bench.api);
   const text = await readPolicyText(bench);
   await using dir = await tempDir('bench-floor');
-  const [ours, synced, bare]: [number[], number[], number[]] = [[], [], []];
+  const ours: number[] = [];
+  const synced: number[] = [];
+  const bare: number[] = [];
   let last = '';
   for (let round = 0; round <= Math.min(repeats, 3); round++) {
     const before = (await waitForGeneration(bench, '', last === '' ? 1 : MINIONS)).id;
     await write.update(pid, `another round ${round}`);
     const generation = await waitForGeneration(bench, before, MINIONS);
     last = generation.id;
-    const baselineRates = [
-      await measureBareWrites(dir.path, text, true),
-      await measureBareWrites(dir.path, text, false),
-    ];
+    const syncedRate = await measureBareWrites(dir.path, text, true);
+    const unsyncedRate = await measureBareWrites(dir.path, text, false);
     if (round === 0) continue;
     ours.push(MINIONS / (getDurationMs(generation) / 1000));
-    synced.push(baselineRates[0] as number);
-    bare.push(baselineRates[1] as number);
+    synced.push(syncedRate);
+    bare.push(unsyncedRate);
     report(`round ${round}: ${getDurationMs(generation)} ms`);
   }
   const common = { unit: 'minions/s', better: 'higher', ours: computeSpread(ours) } as const;

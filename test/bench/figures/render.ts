@@ -28,13 +28,10 @@ export const renderFigure: BenchFigure = {
       many: prepareTrial(path.join(dir.path, 'many'), MANY_MINIONS, LIGHT),
       heavy: prepareTrial(path.join(dir.path, 'heavy'), MANY_MINIONS, HEAVY),
     });
-    const [time, memory] = [
-      { unit: 's', better: 'lower' },
-      { unit: 'MiB', better: 'lower' },
-    ] as const;
-    const [light, large] = [many, heavy].map(
-      ({ outputMiB }) => `${Math.round(outputMiB.median)} MiB of output`,
-    ) as [string, string];
+    const time = { unit: 's', better: 'lower' } as const;
+    const memory = { unit: 'MiB', better: 'lower' } as const;
+    const light = `${Math.round(many.outputMiB.median)} MiB of output`;
+    const large = `${Math.round(heavy.outputMiB.median)} MiB of output`;
     return [
       withRatioGoal(
         { ...time, what: 'rendering 10,000 minions', ours: many.s, floor: few.s, floorIs: 'for 1,000' },

@@ -85,16 +85,18 @@ async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): 
   const bridge = bench.connect(credentials);
   const runMerges = () => runLoad({ concurrency: CONCURRENCY, ms: trialMs }, () => mergeOnce(bridge));
   await runMerges();
-  const [baselineP99s, rewrapP99s, rotationP99s]: number[][] = [[], [], []];
-  for (let round = 0; round < repeats; round++) baselineP99s?.push((await runMerges()).p99Ms);
+  const baselineP99s: number[] = [];
+  const rewrapP99s: number[] = [];
+  const rotationP99s: number[] = [];
+  for (let round = 0; round < repeats; round++) baselineP99s.push((await runMerges()).p99Ms);
   const [, load] = await Promise.all([
     rotate(bench.api),
     runLoad({ concurrency: CONCURRENCY, ms: 4000 }, () => mergeOnce(bridge)),
   ]);
-  rotationP99s?.push(load.p99Ms);
+  rotationP99s.push(load.p99Ms);
   await bench.api.call('POST', '/keys/pillars/rewrap');
   await waitForProgress(bench.api, ({ run }) => (run?.rewrapped ?? 0) > 0);
-  for (let round = 0; round < repeats; round++) rewrapP99s?.push((await runMerges()).p99Ms);
+  for (let round = 0; round < repeats; round++) rewrapP99s.push((await runMerges()).p99Ms);
   const progress = await fetchProgress(bench);
   report(`${progress.run?.rewrapped} rewrapped, ${progress.left} left at the end of the merges`);
   if (progress.state !== 'running')
@@ -102,7 +104,7 @@ async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): 
   const row = {
     unit: 'ms',
     better: 'lower',
-    floor: computeSpread(baselineP99s ?? []),
+    floor: computeSpread(baselineP99s),
     floorIs: 'without it',
   } as const;
   return [
@@ -110,14 +112,14 @@ async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): 
       {
         ...row,
         what: `merge p99 during a rewrap, ${CONCURRENCY} at once`,
-        ours: computeSpread(rewrapP99s ?? []),
+        ours: computeSpread(rewrapP99s),
       },
       { atMost: 2 },
     ),
     {
       ...row,
       what: `merge p99 during a rotation, ${CONCURRENCY} at once`,
-      ours: computeSpread(rotationP99s ?? []),
+      ours: computeSpread(rotationP99s),
       goal: { text: 'no failed request', met: true },
     },
   ];

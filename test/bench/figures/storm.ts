@@ -44,7 +44,9 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
       (a, b) => a + b,
       0,
     );
-  const [times, baselineTimes, memory]: number[][] = [[], [], []];
+  const times: number[] = [];
+  const baselineTimes: number[] = [];
+  const memory: number[] = [];
   const costs: BenchRow[] = [];
   let cold = { tookS: 0, floorS: 0 };
   for (let round = 0; round <= repeats; round++) {
@@ -54,26 +56,26 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
     if (finish) costs.push(...(await finish(tookS)));
     const floorS = await timeBaselineStorm(baseline);
     await delay(SETTLE_MS);
-    memory?.push(await readMergerMemory());
+    memory.push(await readMergerMemory());
     report(
-      `${mergers} merger(s): ${tookS.toFixed(1)} s, baseline ${floorS.toFixed(1)} s, ${memory?.at(-1)?.toFixed(0)} MiB after`,
+      `${mergers} merger(s): ${tookS.toFixed(1)} s, baseline ${floorS.toFixed(1)} s, ${memory.at(-1)?.toFixed(0)} MiB after`,
     );
     if (round === 0) {
       cold = { tookS, floorS };
       continue;
     }
-    times?.push(tookS);
-    baselineTimes?.push(floorS);
+    times.push(tookS);
+    baselineTimes.push(floorS);
   }
   // Skip the warm-up round, which fills the caches and the heap.
-  const memorySamples = memory?.slice(1) ?? [];
+  const memorySamples = memory.slice(1);
   const [first = 0] = memorySamples;
   const after = computeSpread(memorySamples);
   const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}`;
   const row = {
     unit: 's',
     better: 'lower',
-    floor: computeSpread(baselineTimes ?? []),
+    floor: computeSpread(baselineTimes),
     floorIs: 'the same number of requests to the two baseline processes of `merge`, 250 at once',
     reason: REASON,
   } as const;
@@ -86,7 +88,7 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
   };
   return [
     withRatioGoal(
-      { ...row, what, ours: computeSpread(times ?? []), note: 'every minion got its own pillar' },
+      { ...row, what, ours: computeSpread(times), note: 'every minion got its own pillar' },
       { atMost: 1.5 },
     ),
     ...(mergers === 1 ? [withRatioGoal(coldRow, { atMost: 2.6 })] : []),
