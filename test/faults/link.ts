@@ -17,7 +17,6 @@ export type ProxyLink = AsyncDisposable & {
   vanish(): readonly SocketPair[];
 };
 
-/** `clientSocket` leads to the client, and `serverSocket` to the server. */
 type SocketPair = { clientSocket: Socket; serverSocket: Socket; hasVanished?: true };
 
 /** @param targetPort the real server's port on 127.0.0.1 */

@@ -109,7 +109,7 @@ export async function runFaults(options: FaultRunOptions): Promise<FaultRunResul
   };
 }
 
-/** Starts the bystanders and the polling of `health`, and returns the function that stops them. */
+/** Starts the background clients and the polling of `health`, and returns the function that stops them. */
 function startWatching(
   { backgroundClients, healthApis }: SystemUnderTest,
   history: RunHistory,

@@ -85,7 +85,7 @@ const CALM_MS = 500;
  * Plans the faults, their targets and their durations. The same seed gives the same plan. Every combination of kind and
  * target is used before any repeats. One step in four has two faults at once, and one in sixteen has three, each on a
  * different target. Every eighth step is a single failover. If there are no groups, every sixteenth step is a `vanish`.
- * Every 32nd step is one sustained fault, and every twelfth a handicap if there are any.
+ * Every 32nd step is one sustained fault, and every twelfth a degradation if there are any.
  */
 export function planFaults(seed: number, count: number, targets: FaultTargets): readonly FaultStep[] {
   const random = createRandom(seed);

@@ -63,14 +63,14 @@ export type SystemUnderTest = ObservedSystem & {
   leaders: ReadonlyMap<string, FindLeader>;
   /** Has one entry for each of `targets.obstacles`. */
   obstacles: ReadonlyMap<string, Obstacle>;
-  /** Has one entry for each of `targets.handicaps`. */
+  /** Has one entry for each of `targets.degradations`. */
   degradations: readonly Degradation[];
   backgroundClients: readonly BackgroundClient[];
   /** Every pillar-api, bypassing the links. */
   healthApis: readonly HealthApi[];
 };
 
-/** Finds a group's current leader without contacting the `excludedServer` server. */
+/** Finds a group's current leader without contacting `excludedServer`. */
 export type FindLeader = (excludedServer?: RunningServer) => Promise<RunningServer | undefined>;
 
 const MERGERS = 2;

@@ -74,7 +74,7 @@ function runCli(...args: string[]): Promise<{ code?: number; stdout: string; std
   return run(process.execPath, [getCliPath(), ...args], { env }).catch((error) => error);
 }
 
-/** Returns everything that `status` prints when it must judge by itself. */
+/** Returns everything that `status` prints when it must run the health checks itself. */
 async function readStatus(): Promise<string> {
   const { stdout, stderr } = await runCli('status');
   assert.match(stdout, /audit-sink/u);

@@ -1,4 +1,4 @@
-// Extra Salt hosts for the scene's logical master, as in a failover group. Each one only compiles a pillar.
+// Extra Salt hosts for the scenario's logical master, as in a failover group. Each one only compiles a pillar.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';

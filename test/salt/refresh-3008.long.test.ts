@@ -98,7 +98,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
   test('changing one pillar refreshes only its minion', async () => {
     motd = (await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello')).pid;
     for (const minion of [WEB, DB]) await waitForCachedValue(minion, 'motd', 'hello');
-    // If a request failed during startup, its retry would change the witness.
+    // If a request failed during startup, its retry would change the marker.
     await waitUntilRetried();
     await setMarker('second');
     await estate.pillar(minionTarget(WEB), 'own', 'of web');

@@ -17,7 +17,7 @@ export async function checkSync(scenario: Salt, checkPillar: () => Promise<void>
   await checkPillar();
 }
 
-/** Like `checkSync`, but for a masterless minion with the module installed the same way as on the scene's master. */
+/** Like `checkSync`, but for a masterless minion with the module installed the same way as on the scenario's master. */
 export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall }: Salt): Promise<void> {
   const { ext_pillar, file_roots, module_dirs } = JSON.parse(
     await readFile(path.join(dir, 'etc', 'master'), 'utf8'),

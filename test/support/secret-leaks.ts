@@ -29,7 +29,7 @@ function unicodeEscape(character: string): string {
     .join('');
 }
 
-/** Returns every trace of a secret in `bytes` as `<place>: <which secret>`, without repeating the secret itself. */
+/** Returns every leak of a secret in `bytes` as `<location>: <which secret>`, without repeating the secret itself. */
 export function findSecretLeaks(location: string, bytes: Buffer, secrets: readonly string[]): string[] {
   return secrets.flatMap((secret, i) =>
     listEncodings(secret).some((form) => bytes.includes(form)) ? [`${location}: secret ${i}`] : [],

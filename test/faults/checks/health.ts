@@ -54,7 +54,7 @@ export async function waitUntilHealthy(apis: readonly HealthApi[], history: RunH
 
 /**
  * Reports `silent health` for each sustained outage during which a pillar-api listed no problem.
- * @returns the number of sustained outages that had an answer to judge
+ * @returns the number of sustained outages that had a health sample to check
  */
 export function checkHealth(history: RunHistory): number {
   let checkedOutages = 0;

@@ -6,7 +6,7 @@ import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { readStreamInfo } from '../checks/streams.ts';
 import { connectNatsObserver } from '../nats-observer.ts';
 
-/** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `excludedServer` server. */
+/** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting `excludedServer`. */
 export async function findNatsLeader(
   nats: NatsCluster,
   excludedServer?: RunningServer,
