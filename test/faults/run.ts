@@ -202,9 +202,9 @@ async function runFaultPlan(
     await recover();
     await waitUntilHealthy(system.healthApis, history);
   };
-  for (const step of typeof countOrSteps === 'number'
-    ? planFaults(seed, countOrSteps, system.targets)
-    : countOrSteps) {
+  const steps =
+    typeof countOrSteps === 'number' ? planFaults(seed, countOrSteps, system.targets) : countOrSteps;
+  for (const step of steps) {
     if (performance.now() > deadlineMs) break;
     // A problem left over from an earlier fault would hide silence about this one.
     if (step.isSustained) await recoverFully();

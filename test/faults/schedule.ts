@@ -98,20 +98,14 @@ export function planFaults(seed: number, count: number, targets: FaultTargets): 
   let deck: FaultChoice[] = [];
   for (let remaining = count; remaining > 0; ) {
     if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
-      steps.push(
-        toSustainedStep(
-          sustainedChoices[
-            Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length
-          ] as FaultChoice,
-        ),
-      );
+      const index = Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length;
+      steps.push(toSustainedStep(sustainedChoices[index] as FaultChoice));
       remaining -= 1;
       continue;
     }
     if (degradations.length > 0 && (steps.length + 1) % DEGRADATION_EVERY === 0) {
-      const degradation = degradations[
-        Math.floor(steps.length / DEGRADATION_EVERY) % degradations.length
-      ] as FaultChoice;
+      const index = Math.floor(steps.length / DEGRADATION_EVERY) % degradations.length;
+      const degradation = degradations[index] as FaultChoice;
       steps.push({ faults: [{ ...degradation, ms: 0 }], calmMs: 0, isSustained: true });
       remaining -= 1;
       continue;
@@ -123,10 +117,8 @@ export function planFaults(seed: number, count: number, targets: FaultTargets): 
     const faults: InjectedFault[] = slowFault
       ? [{ ...slowFault, ms: pickDurationMs(random, slowFault.kind) }]
       : [];
-    for (
-      const faultCount = slowFault ? 1 : Math.min(remaining, pickFaultCount(random));
-      faults.length < faultCount;
-    ) {
+    const faultCount = slowFault ? 1 : Math.min(remaining, pickFaultCount(random));
+    while (faults.length < faultCount) {
       if (deck.length === 0) deck = shuffle(random, choices);
       const index = deck.findIndex(({ target }) => faults.every((fault) => fault.target !== target));
       const [next] = index < 0 ? [random.pick(choices)] : deck.splice(index, 1);

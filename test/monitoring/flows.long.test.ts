@@ -29,7 +29,9 @@ const receiver = resources.use(await startFakeWebhook());
 const shop = { status: 500, missing: new Set<unknown>() };
 const shopServer = resources.use(
   createServer((request, response) => {
-    shop.missing[shop.status === 200 ? 'delete' : 'add'](request.headers['webhook-id']);
+    const webhookId = request.headers['webhook-id'];
+    if (shop.status === 200) shop.missing.delete(webhookId);
+    else shop.missing.add(webhookId);
     request.resume();
     response.writeHead(shop.status, { connection: 'close' }).end();
   }),

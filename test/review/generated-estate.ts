@@ -114,7 +114,9 @@ export const EDITS: Readonly<Record<string, Edit>> = {
       minion.collections = minion.collections.filter((otherId) => otherId !== id);
   },
   'hide or show a pillar'({ base: { pillars, hidden } }) {
-    const [from, to] = 'ntp' in hidden ? [hidden, pillars] : [pillars, hidden];
+    const isHidden = 'ntp' in hidden;
+    const from = isHidden ? hidden : pillars;
+    const to = isHidden ? pillars : hidden;
     to.ntp = from.ntp as string;
     delete from.ntp;
   },

@@ -142,9 +142,10 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
 }
 
 function listDifferences(previous: ValueObject, current: ValueObject): string[] {
-  const [previousCollections, currentCollections] = [previous, current].map(
-    ({ colonnade }) => new Set((colonnade as ValueObject).collections as string[]),
-  ) as [Set<string>, Set<string>];
+  const getCollections = ({ colonnade }: ValueObject) =>
+    new Set((colonnade as ValueObject).collections as string[]);
+  const previousCollections = getCollections(previous);
+  const currentCollections = getCollections(current);
   const memberships = [
     ...Array.from(previousCollections.difference(currentCollections), (before) =>
       formatChange({ path: COLLECTIONS_KEY, before }),

@@ -6,7 +6,8 @@ const groupBySource = (texts: Record<string, string>) =>
   groupFiles(Object.keys(texts), { getSource: (file) => texts[file] ?? '' });
 
 test('only the everyday files of one workspace share a process, unless they change it', () => {
-  const [firstFile, secondFile] = ['packages/a/src/one.test.ts', 'packages/a/src/sub/two.test.ts'] as const;
+  const firstFile = 'packages/a/src/one.test.ts';
+  const secondFile = 'packages/a/src/sub/two.test.ts';
   const isolatedFiles = {
     'packages/a/src/folder.test.ts': "process.chdir('..');",
     'packages/a/src/slow.long.test.ts': '',

@@ -7,7 +7,9 @@ import { waitFor } from '../support/wait-for.ts';
 import { buildTestSource, createFixtureTree, SOAK_SWITCH } from './fixture-tree.ts';
 import { RESULTS_FILE, readResults } from './results.ts';
 
-const [A, B, C] = ['test/a.soak.test.ts', 'test/b.soak.test.ts', 'test/c.soak.test.ts'] as const;
+const A = 'test/a.soak.test.ts';
+const B = 'test/b.soak.test.ts';
+const C = 'test/c.soak.test.ts';
 const HANGS = buildTestSource('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
 
 const readOutcomes = async (root: string) =>

@@ -9,7 +9,7 @@ import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { findSaltSkipReason } from './full-stack.ts';
 
-/** The runner sends inventories in the order of these IDs. */
+/** Sorts before `OTHER`, because the runner sends inventories in the order of their IDs. */
 const PROTECTED = 'shop-1';
 const OTHER = 'web-1';
 const NEW_SITE = 'amsterdam-2';

@@ -47,7 +47,8 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
         await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' }, maxSharedFilesBytes: 2 ** 26 }),
       );
       const cli = resources.use(await createBundledCli(getStackEnv(world)));
-      [home, sh] = [cli.dir, await openShell(cli)];
+      home = cli.dir;
+      sh = await openShell(cli);
       const estate = createEstateWriter(world.api);
       const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
       for (const id of ['web', 'shop']) await estate.collection(id);

@@ -105,8 +105,8 @@ export async function runPageExamples(page: string, options: TranscriptOptions):
     assert.equal(steps.map(([text]) => text).join(''), block, `${page}: a block must begin with "$ "`);
     let updatedBlock = '';
     for (const [index, [, command = '', expected = '']] of steps.entries()) {
-      const deadline =
-        Date.now() + (!RETRIED_COMMANDS.test(command) ? 0 : shouldUpdatePage ? 3000 : RETRY_TIMEOUT_MS);
+      const retryMs = shouldUpdatePage ? 3000 : RETRY_TIMEOUT_MS;
+      const deadline = Date.now() + (RETRIED_COMMANDS.test(command) ? retryMs : 0);
       let { code, output } = await run(command);
       while (!matchesTranscript(expected, output) && Date.now() < deadline) {
         await setTimeout(250);
