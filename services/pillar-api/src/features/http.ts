@@ -10,7 +10,7 @@ import { createDenialLimit } from '../http/denials.ts';
 import { discoveryRoutes } from '../identity/discovery.ts';
 import { httpJobs } from '../jobs.ts';
 import { openApiRoutes } from '../openapi/serve.ts';
-import { publishAndPullRoutes } from '../routes/events.ts';
+import { implementPublishAndPull } from '../routes/events.ts';
 import { registerRefusalCounter } from '../service-events/count-refusals.ts';
 import type { ApiFeature } from './api.ts';
 import { type BaseContext, SERVICE } from './base.ts';
@@ -51,7 +51,7 @@ export async function serveHttp(
     },
     publicUrl,
     rates,
-    routes: api?.routes ?? publishAndPullRoutes({ ...base, ...eventsFeature, estate: { store } }),
+    routes: api?.routes ?? implementPublishAndPull({ ...base, ...eventsFeature, estate: { store } }),
     isForEvents: api === undefined,
     opsRoutes: [...createOpsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
     metricsAnonymous: config.metricsAnonymous,

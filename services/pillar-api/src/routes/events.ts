@@ -23,7 +23,7 @@ import { requireSubscriber } from './subscriptions.ts';
 type PullDeps = Pick<PublishRouteDeps, 'estate'> & Pick<RouteDeps, 'subscriptions'>;
 
 /** The only operations that the `events` role serves. */
-export function publishAndPullRoutes(deps: PublishRouteDeps & PullDeps): readonly Route[] {
+export function implementPublishAndPull(deps: PublishRouteDeps & PullDeps): readonly Route[] {
   return [createPublishRoute(deps), ...pullRoutes(deps)];
 }
 
@@ -31,7 +31,7 @@ export function publishAndPullRoutes(deps: PublishRouteDeps & PullDeps): readonl
 export function eventRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, bus } = deps;
   return [
-    ...publishAndPullRoutes(deps),
+    ...implementPublishAndPull(deps),
     implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: rawLimit = 100 } }) => {
       const limit = Number(rawLimit);
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;

@@ -5,7 +5,7 @@ import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
 import { estateFileRoutes } from './estate-files.ts';
-import { eventRoutes, publishAndPullRoutes } from './events.ts';
+import { eventRoutes } from './events.ts';
 import { explainRoutes } from './explain.ts';
 import { exposureRoutes } from './exposure.ts';
 import { hookRoutes } from './hooks.ts';
@@ -46,7 +46,6 @@ export const allRoutes = (deps: RouteDeps): readonly (Route | OpenRoute)[] => [
   ...collectionRoutes(deps),
   ...estateFileRoutes(deps),
   ...eventRoutes(deps),
-  ...publishAndPullRoutes(deps),
   ...explainRoutes(deps),
   ...exposureRoutes(deps),
   ...hookRoutes(deps),
