@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
-import { checkReplicas } from '@colonnade/bus/judge-streams';
+import { checkReplicas } from '@colonnade/bus/check-streams';
 import {
   AUDIT_STREAM,
   auditSubject,

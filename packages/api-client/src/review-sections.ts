@@ -9,7 +9,7 @@ import type {
   ProposalPlan,
   ProposalView,
 } from '@colonnade/contracts';
-import { formatQuantity } from '@colonnade/contracts/words';
+import { formatQuantity } from '@colonnade/contracts/plural';
 import { type ChangeSides, effectSideToOutline, withProtectedMinions } from '@colonnade/value/changes';
 import type { Value } from '@colonnade/value/json';
 import { valueToOutline } from '@colonnade/value/outline';

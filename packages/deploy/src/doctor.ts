@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
-import { checkBackupAge } from '@colonnade/bus/judge-ends';
-import { checkStreamUsage } from '@colonnade/bus/judge-streams';
+import { checkBackupAge } from '@colonnade/bus/check-expiry';
+import { checkStreamUsage } from '@colonnade/bus/check-streams';
 import { formatQuantity, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';

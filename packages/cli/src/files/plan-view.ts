@@ -5,7 +5,7 @@ import {
   type RecordRow,
   type ReviewRow,
   type ReviewSection,
-} from '@colonnade/api-client/review';
+} from '@colonnade/api-client/review-sections';
 import { encodeTree, formatQuantity, toTolerantSchema, zPlan } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {

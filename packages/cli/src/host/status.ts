@@ -1,8 +1,8 @@
 import { type ApiClientResponse, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, Inspector, ServiceInstance, StreamStatus } from '@colonnade/bus';
+import { computeBacklogAges } from '@colonnade/bus/check-flows';
+import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
 import { PROCESS_CHECKS, runHealthChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
-import { computeBacklogAges } from '@colonnade/bus/judge-flows';
-import { findUnresponsiveServices } from '@colonnade/bus/judge-processes';
 import {
   buildUnknownFinding,
   ColonnadeError,

@@ -1,5 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { buildReview } from '@colonnade/api-client/review';
+import { buildReview } from '@colonnade/api-client/review-sections';
 import { decodeTree, formatQuantity, toTolerantSchema, zEffects, zPlanOutcome } from '@colonnade/contracts';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { effectSideToOutline } from '@colonnade/value/changes';

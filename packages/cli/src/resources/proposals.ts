@@ -1,5 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { buildAppliedReview, buildReview } from '@colonnade/api-client/review';
+import { buildAppliedReview, buildReview } from '@colonnade/api-client/review-sections';
 import {
   decodeTree,
   formatQuantity,

@@ -1,5 +1,5 @@
 import type { ProposalView } from '@colonnade/contracts';
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { type LoadState, useLoad } from '../api/load.ts';

@@ -1,4 +1,4 @@
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { type WriteDecision, type WritePrompt, type WriteTarget, writePrompts } from '../api/write.ts';

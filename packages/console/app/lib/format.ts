@@ -1,4 +1,4 @@
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;

@@ -1,6 +1,6 @@
+import { checkBackupAge, checkOwnCertificates } from '@colonnade/bus/check-expiry';
+import { checkReaders, checkStreamUsage } from '@colonnade/bus/check-streams';
 import { PROCESS_CHECKS, type RunnableHealthCheck, STREAM_CHECKS } from '@colonnade/bus/health-checks';
-import { checkBackupAge, checkOwnCertificates } from '@colonnade/bus/judge-ends';
-import { checkReaders, checkStreamUsage } from '@colonnade/bus/judge-streams';
 import { auditRetentionCheck } from './audit-retention.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 import { checkBridge } from './check-bridge.ts';

@@ -1,7 +1,7 @@
 import type { Bus } from '@colonnade/bus';
+import { computeBacklogAges, type ReaderBacklog } from '@colonnade/bus/check-flows';
+import type { ServiceEventBacklog } from '@colonnade/bus/check-streams';
 import type { BusSurvey } from '@colonnade/bus/health-checks';
-import { computeBacklogAges, type ReaderBacklog } from '@colonnade/bus/judge-flows';
-import type { ServiceEventBacklog } from '@colonnade/bus/judge-streams';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { findSlowestReader } from '../service-events/trim.ts';
 import { estimateEventBytes } from '../service-events/usage.ts';

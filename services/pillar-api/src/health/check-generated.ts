@@ -1,4 +1,4 @@
-import { checkOwnCertificateExpiry } from '@colonnade/bus/judge-ends';
+import { checkOwnCertificateExpiry } from '@colonnade/bus/check-expiry';
 import { formatQuantity, type HealthFinding } from '@colonnade/contracts';
 import type { HealthEvidence } from './evidence.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkOwnCertificates } from '@colonnade/bus/judge-ends';
+import { checkOwnCertificates } from '@colonnade/bus/check-expiry';
 import { checkRotation, checkSourceExpiry } from './check-rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {

@@ -1,4 +1,4 @@
-import { checkExpiry } from '@colonnade/bus/judge-ends';
+import { checkExpiry } from '@colonnade/bus/check-expiry';
 import {
   buildUnknownFinding,
   HEALTH_CHECKS,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConsumerLag, type Exchange, findStalledStreams, type StreamBounds } from '@colonnade/bus';
-import { checkReaders, checkReplicas, checkStreamUsage } from '@colonnade/bus/judge-streams';
+import { checkReaders, checkReplicas, checkStreamUsage } from '@colonnade/bus/check-streams';
 import type { HealthFinding } from '@colonnade/contracts';
 import { readInboxReaders } from '../subscriptions/readers.ts';
 import { checkBridge } from './check-bridge.ts';

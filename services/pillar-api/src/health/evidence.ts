@@ -1,8 +1,8 @@
 import type { Bus } from '@colonnade/bus';
+import { computeBacklogAges } from '@colonnade/bus/check-flows';
+import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
+import { findLostHosts } from '@colonnade/bus/check-services';
 import type { BusSurvey } from '@colonnade/bus/health-checks';
-import { computeBacklogAges } from '@colonnade/bus/judge-flows';
-import { findUnresponsiveServices } from '@colonnade/bus/judge-processes';
-import { findLostHosts } from '@colonnade/bus/judge-services';
 import {
   buildUnknownFinding,
   buildUnresponsiveFinding,

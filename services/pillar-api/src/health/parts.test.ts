@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkFlows } from '@colonnade/bus/judge-flows';
+import { checkFlows } from '@colonnade/bus/check-flows';
 import { buildUnresponsiveFinding, type FlowName } from '@colonnade/contracts';
 import type { HealthExamination } from './examine.ts';
 import { describeParts } from './parts.ts';

@@ -1,4 +1,4 @@
-import { listMembers } from '@colonnade/bus/judge-members';
+import { listMembers } from '@colonnade/bus/check-members';
 import { getCheckKind, type HealthReport, LIMITS, listHealthProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { checkFlowStates } from '@colonnade/bus/judge-flows';
+import { checkFlowStates } from '@colonnade/bus/check-flows';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';

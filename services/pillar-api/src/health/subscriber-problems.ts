@@ -1,6 +1,6 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
-import { checkFlowStates } from '@colonnade/bus/judge-flows';
-import { checkReplicas } from '@colonnade/bus/judge-streams';
+import { checkFlowStates } from '@colonnade/bus/check-flows';
+import { checkReplicas } from '@colonnade/bus/check-streams';
 import {
   buildUnknownFinding,
   buildUnresponsiveFinding,

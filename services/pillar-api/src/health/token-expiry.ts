@@ -1,4 +1,4 @@
-import { checkExpiry } from '@colonnade/bus/judge-ends';
+import { checkExpiry } from '@colonnade/bus/check-expiry';
 import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';

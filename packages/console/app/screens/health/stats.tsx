@@ -1,5 +1,5 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 import { DAY_MS, formatNumber } from '../../lib/format.ts';
 
 /** `isUrgent` marks a figure that needs attention. */

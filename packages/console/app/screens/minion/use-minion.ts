@@ -1,4 +1,4 @@
-import { formatQuantity } from '@colonnade/contracts/words';
+import { formatQuantity } from '@colonnade/contracts/plural';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi, hasStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';

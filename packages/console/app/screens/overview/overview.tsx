@@ -1,5 +1,5 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 import { useMemo } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';

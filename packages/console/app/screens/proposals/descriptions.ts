@@ -1,4 +1,4 @@
-import type { RecordRow } from '@colonnade/api-client/review';
+import type { RecordRow } from '@colonnade/api-client/review-sections';
 import type { ProposalView } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 

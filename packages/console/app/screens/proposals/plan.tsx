@@ -1,5 +1,5 @@
 // Styles the sections of a review. What they contain, and in which order, is the same as in the CLI.
-import type { EffectRow, RecordRow, ReviewRow, ReviewSection } from '@colonnade/api-client/review';
+import type { EffectRow, RecordRow, ReviewRow, ReviewSection } from '@colonnade/api-client/review-sections';
 import type { ProposalPlan } from '@colonnade/contracts';
 import { type ChangeSides, describeCoverage } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';

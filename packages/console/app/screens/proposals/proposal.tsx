@@ -1,6 +1,6 @@
-import { buildAppliedReview, buildReview } from '@colonnade/api-client/review';
+import { buildAppliedReview, buildReview } from '@colonnade/api-client/review-sections';
 import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
-import { pluralize } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
