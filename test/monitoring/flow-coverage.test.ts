@@ -49,7 +49,7 @@ test('every service gives its flows to its bus and its jobs, so that no consumer
   );
   assert.ok(calls.length >= 12);
   assert.deepEqual(
-    calls.filter(({ call }) => !/,\s*(?:metrics|flows|ofKey|(?:parts\.)?telemetry),?\s*\)$/u.test(call)),
+    calls.filter(({ call }) => !/,\s*(?:metrics|flows|keyMetrics|(?:deps\.)?telemetry),?\s*\)$/u.test(call)),
     [],
   );
 });

@@ -16,7 +16,7 @@ console.log(JSON.stringify({
   names: Object.keys(contracts),
   isOneCopy: zPillarName === contracts.zPillarName,
   isOneZod: contracts.zFileScope.constructor === z.ZodDiscriminatedUnion,
-  stack: (() => { try { contracts.nameScope() } catch (error) { return error.stack } })(),
+  stack: (() => { try { contracts.formatFileScope() } catch (error) { return error.stack } })(),
 }));`;
 
 async function inspect(libraries: string | undefined) {

@@ -161,7 +161,7 @@ test('none of the queries above scans a whole collection', { skip }, async () =>
   }
 });
 
-test('apiRole grants exactly the privileges that the tests above used', {
+test('buildApiRole grants exactly the privileges that the tests above used', {
   skip,
 }, () => {
   const granted = buildApiRole('x').privileges.flatMap(({ resource, actions }) =>

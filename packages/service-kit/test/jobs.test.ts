@@ -310,7 +310,7 @@ describe('a table', () => {
     assert.deepEqual(steps, ['a aborted', 'b aborted', 'a ended', 'b ended', 'last aborted', 'last ended']);
   });
 
-  test('under runTogether throws the first failure after all jobs have stopped', async () => {
+  test('under runJobsTogether throws the first failure after all jobs have stopped', async () => {
     const steps: string[] = [];
     const table = { a: createRecordingJob(steps, 'a'), broken: { run: fail } };
     await assert.rejects(runJobsTogether(table, new AbortController().signal), /broken/u);

@@ -80,7 +80,7 @@ const REFUSED: [name: string, x: unknown, code: ValueErrorCode][] = [
   ['a cycle', cycle, 'too_deep'],
 ];
 
-describe('canonicalText', () => {
+describe('stringifyCanonical', () => {
   for (const [value, text] of TEXTS) {
     test(`writes ${JSON.stringify(text)}`, () => {
       assert.equal(stringifyCanonical(value), text);
