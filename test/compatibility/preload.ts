@@ -11,6 +11,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 /**
  * The modules that find the programs, run the CLI in the test's process, and set up NATS and Redis.
  * The bridge client is replaced too, because unlike the released Salt modules it refuses a reply with a new field.
+ * Each has a file in `adapters/`, which exports today's module under the released names.
  */
 const REPLACED_MODULES = [
   'packages/service-kit/src/programs.ts',
@@ -21,7 +22,10 @@ const REPLACED_MODULES = [
 ];
 
 const replacements = new Map(
-  REPLACED_MODULES.map((file) => [pathToFileURL(file).href, new URL(`../../${file}`, import.meta.url).href]),
+  REPLACED_MODULES.map((file) => [
+    pathToFileURL(file).href,
+    import.meta.resolve(`./adapters/${path.basename(file)}`),
+  ]),
 );
 /** Lists the modules that were loaded and the arguments of the processes that were started, one per line. */
 const trace = String(process.env.COLONNADE_TEST_TRACE);

@@ -1,0 +1,1 @@
+export { runCli as run } from '../../../packages/cli/src/run.ts';
