@@ -26,7 +26,10 @@ async function runUntilAction(
   lastAction: string,
 ): Promise<string[]> {
   const rules = path.join(root, 'services/tls-rotator/src/rules');
-  const { chooseNextAction }: typeof Machine = await import(path.join(rules, 'node-state-machine.ts'));
+  const chooseNextAction: typeof Machine.chooseNextAction =
+    root === checkout
+      ? (await import(path.join(rules, 'node-state-machine.ts'))).chooseNextAction
+      : (await import(path.join(rules, 'node-machine.ts'))).nextAction;
   const { parseJournal }: typeof Facts = await import(path.join(rules, 'node-facts.ts'));
   const actions: string[] = [];
   while (actions.at(-1) !== lastAction) {

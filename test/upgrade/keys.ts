@@ -14,6 +14,17 @@ import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease } from './release.ts';
 
+// These types use the names that the releases export.
+type ReleasedContracts = {
+  createBridgeKey: typeof Contracts.createBridgeKey;
+  publicBridgeKey: typeof Contracts.derivePublicBridgeKey;
+};
+type ReleasedDeploy = {
+  openInstallation: typeof deploy.openInstallation;
+  writeFiles: typeof deploy.writeDeploymentFiles;
+  deletePlainKeys: typeof deploy.deletePlainKeys;
+};
+
 export function testKeyCompatibility(commit: string): void {
   const importReleased = async <Module>(name: string): Promise<Module> => {
     const cli = path.join(await installRelease(commit), 'packages/cli/package.json');
@@ -22,12 +33,12 @@ export function testKeyCompatibility(commit: string): void {
 
   test(`a merger answers a sealed request from ${commit}, with a key file of that release`, async () => {
     await using dir = await tempDir('bridge-key');
-    const contracts = await importReleased<typeof Contracts>('contracts');
+    const contracts = await importReleased<ReleasedContracts>('contracts');
     const released = await importReleased<typeof Seals>('contracts/bridge-seal');
     const file = path.join(dir.path, 'bridge-key');
     const privateKey = contracts.createBridgeKey();
     await writeFile(file, privateKey, { mode: 0o600 });
-    const sender = await released.setUpSender(contracts.derivePublicBridgeKey(privateKey, file), 'east');
+    const sender = await released.setUpSender(contracts.publicBridgeKey(privateKey, file), 'east');
     const request = released.sealRequest(sender, 'the request');
 
     const open = createSealOpener({ keys: readBridgeKeys([file]), requireSealed: true, onPlain() {} });
@@ -42,21 +53,17 @@ export function testKeyCompatibility(commit: string): void {
     await using dir = await tempDir('root-key');
     const file = path.join(dir.path, 'colonnade.yaml');
     const recovery = path.join(dir.path, 'recovery');
-    const open = (version: typeof deploy, recoveryKey?: string) =>
-      version.openInstallation(file, {
-        version: '1',
-        signal: t.signal,
-        print() {},
-        createSecrets: true,
-        recoveryKey,
-      });
-    const released = await importReleased<typeof deploy>('deploy');
+    // The releases call `say` instead of `print`.
+    const options = { version: '1', signal: t.signal, print() {}, say() {}, createSecrets: true };
+    const open = (version: Pick<typeof deploy, 'openInstallation'>, recoveryKey?: string) =>
+      version.openInstallation(file, { ...options, recoveryKey });
+    const released = await importReleased<ReleasedDeploy>('deploy');
     const wrap = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
     const root_key = { recovery: [await createRecoveryKey(recovery)], wrap, unwrap: `${wrap} -d` };
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i' }));
     const key = open(released).secrets.rootKey();
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i', root_key }));
-    released.writeDeploymentFiles(open(released, recovery), path.join(dir.path, 'released'));
+    released.writeFiles(open(released, recovery), path.join(dir.path, 'released'));
     released.deletePlainKeys(open(released));
     await runShellIn(dir.path, '[ ! -e secrets/root-key ]');
 

@@ -41,7 +41,7 @@ function createBatchHandler<T>(handleItem: (item: T) => unknown) {
 const open = createBatchHandler(({ enc }: { enc: Value }) => openValue(keys, aad, enc));
 
 test("release 0.2's merger refuses an outline, and delivers no part of it", async () => {
-  const { openSecrets } = await load('pillar-merger/src/decrypt-secrets.ts');
+  const { openSecrets } = await load('pillar-merger/src/open-secrets.ts');
   const caller = { token: 't', master: 'm1', minionId: 'web-1' };
   const merge = (value: Value) =>
     openSecrets([{ ...pillarKey, isSecret: true, value }], caller, open, startCall(60_000));
