@@ -154,7 +154,7 @@ test('changes to different fields are all kept, and the base fields keep their o
     const base = after();
     const expected = after('mine', 'theirs');
     const merged = mergeThreeWay(base, after('mine'), after('theirs'));
-    assert.deepEqual(merged, { outline: expected, clashes: [] });
+    assert.deepEqual(merged, { outline: expected, conflicts: [] });
     assert.deepEqual(getSharedShape(merged?.outline ?? null, base), getSharedShape(expected, base));
   });
   fc.assert(property, { numRuns: getCaseCount(6000) });

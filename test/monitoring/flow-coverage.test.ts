@@ -17,14 +17,14 @@ const HARMLESS: Readonly<Record<string, string>> = {
   merger_estate_cleared_total: 'a cache is refilled from the store',
 };
 
-/** Returns the counters of losses that are ever increased without a nearby call of a flow's `dropped`. */
+/** Returns the counters of losses that are ever increased without a nearby call of a flow's `recordDrops`. */
 function findUnreportedLosses(text: string): string[] {
   const counters = text.matchAll(/const (\w+) = metrics\.counter\(\s*'(\w+)',\s*(['"].*?['"]),/gsu);
   return [...counters].flatMap(([, variable, name = '', help]) => {
     if (!LOSS.test(`${name} ${help}`) || name in HARMLESS) return [];
     // Each function of a service's telemetry starts at this indentation.
     const users = text.split(/^ {4}(?=\w+[(:])/mu).filter((body) => body.includes(`${variable}.inc(`));
-    return users.some((body) => /\.dropped\(/u.test(body)) ? [] : [name];
+    return users.some((body) => /\.recordDrops\(/u.test(body)) ? [] : [name];
   });
 }
 
@@ -32,7 +32,7 @@ test('every counter of drops has a flow', () => {
   const counter =
     "  const gone = metrics.counter('x_lost_total', 'Lost.', []);\n    lose() {\n      gone.inc();\n";
   assert.deepEqual(findUnreportedLosses(counter), ['x_lost_total']);
-  assert.deepEqual(findUnreportedLosses(`${counter}      flow.dropped(1, 'why');\n`), []);
+  assert.deepEqual(findUnreportedLosses(`${counter}      flow.recordDrops(1, 'why');\n`), []);
   assert.deepEqual(
     sources.flatMap(({ text }) => findUnreportedLosses(text)),
     [],

@@ -60,7 +60,7 @@ describe('work in progress', () => {
     let latest: IngressTls | undefined = first;
     let version = '1';
     const watches = {
-      secretsNamed: () => ({ get: () => ({ resourceVersion: version }) }),
+      watchSecrets: () => ({ get: () => ({ resourceVersion: version }) }),
       ingresses: { get: () => latest },
     } as never;
     const isOutdated = createChangeDetector(first, spec, { watches, allowed: ALLOWED });
