@@ -58,7 +58,7 @@ export function listContentOptions(options: ContentOptions): string[] {
 export async function readContent(out: Output, options: ContentOptions, allowEmpty = false): Promise<Value> {
   const name = MARKER_NAMES.find((option) => options[option] !== undefined);
   if (name === undefined)
-    return await readValue(out, options, { isSecret: options.secret, mayBeEmpty: allowEmpty });
+    return await readValue(out, options, { isSecret: options.secret, allowEmpty: allowEmpty });
   const conflictingOption = listContentOptions(options).find((option) => option !== name);
   if (conflictingOption !== undefined)
     throw usageError(`use either --${name} or --${conflictingOption}, not both`);

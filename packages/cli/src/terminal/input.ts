@@ -82,7 +82,7 @@ const MAX_WARNINGS = 10;
 export async function readValue(
   out: NoteWriter,
   options: ValueOptions,
-  { isSecret = false, mayBeEmpty: allowEmpty = false } = {},
+  { isSecret = false, allowEmpty: allowEmpty = false } = {},
 ): Promise<Value> {
   const { input, source } = await readRawInput(options, isSecret);
   const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);
