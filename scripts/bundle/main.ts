@@ -55,10 +55,10 @@ async function bundle(entryPoints: Record<string, string>, overrides: BuildOptio
   const files = outputFiles.flatMap(({ path: file, text }): File[] => {
     const contents = wrapForWarmStart(text);
     const name = path.basename(file, '.js');
-    const code = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
-    const launcher = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;
+    const codeFile = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
+    const launcher = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${codeFile}\`);\n`;
     return [
-      [code, contents],
+      [codeFile, contents],
       [`${name}.cjs`, launcher],
     ];
   });

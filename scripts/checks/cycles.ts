@@ -3,12 +3,12 @@ import path from 'node:path';
 import { listRelativeImports } from './relative-imports.ts';
 
 /** The source files of a package or service must have no import cycles, even type-only ones. */
-const ACYCLIC = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
+const SOURCE = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
 
 /** Returns one line for each import cycle. */
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
   const imports = new Map<string, Set<string>>();
-  for (const file of files.filter((candidate) => ACYCLIC.test(candidate))) {
+  for (const file of files.filter((candidate) => SOURCE.test(candidate))) {
     imports.set(file, new Set(listRelativeImports(file, await readFile(path.join(root, file), 'utf8'))));
   }
   const cycles: string[] = [];

@@ -1,9 +1,9 @@
-/** A chart with one line for each value of the label `by`. `unit` is a Grafana unit ID. */
+/** A chart with one line for each value of the label `groupBy`. `unit` is a Grafana unit ID. */
 export type Panel = {
   title: string;
   unit: string;
   expr: string;
-  by: string;
+  groupBy: string;
   description?: string;
   /** Starts a row with this heading. */
   row?: string;
@@ -21,7 +21,7 @@ export function buildRatePanel(title: string, counter: string, groupBy: string):
   return {
     title,
     unit: 'ops',
-    by: groupBy,
+    groupBy,
     expr: `sum by (${groupBy}) (rate(${counter}[$__rate_interval]))`,
   };
 }
@@ -29,12 +29,12 @@ export function buildRatePanel(title: string, counter: string, groupBy: string):
 /** Charts the 99th percentile of a histogram in seconds, with one line for each value of a label. */
 export function buildP99Panel(title: string, histogram: string, groupBy: string): Panel {
   const expr = `histogram_quantile(0.99, sum by (le, ${groupBy}) (rate(${histogram}_bucket[$__rate_interval])))`;
-  return { title: `${title}, p99`, unit: 's', by: groupBy, expr };
+  return { title: `${title}, p99`, unit: 's', groupBy, expr };
 }
 
 /** Charts a gauge's maximum across replicas, with one line for each value of a label. */
 export function buildMaxPanel(title: string, gauge: string, groupBy: string, unit: string): Panel {
-  return { title, unit, by: groupBy, expr: `max by (${groupBy}) (${gauge})` };
+  return { title, unit, groupBy, expr: `max by (${groupBy}) (${gauge})` };
 }
 
 /** Builds the JSON file that Grafana imports. */
@@ -71,14 +71,14 @@ function layOutPanels(panels: readonly Panel[]): object[] {
       x = 0;
       y = bottom;
     }
-    placed.push({ ...render(panel), gridPos: { x, y, w: size, h: size } });
+    placed.push({ ...renderPanel(panel), gridPos: { x, y, w: size, h: size } });
     x += size;
     bottom = Math.max(bottom, y + size);
   }
   return placed;
 }
 
-function render({ title, description, unit, expr, by: groupBy, colors, noValue }: Panel): object {
+function renderPanel({ title, description, unit, expr, groupBy, colors, noValue }: Panel): object {
   const steps = Object.entries({ green: null, ...colors }).map(([color, value]) => ({ color, value }));
   const style = colors ? { thresholds: { mode: 'absolute', steps } } : { custom: { fillOpacity: 10 } };
   return {

@@ -45,7 +45,7 @@ const HEALTH_PANELS: readonly Panel[] = [
     expr: countFindings('colonnade_health_problem{check="dead_letters"}'),
     colors: { orange: 1 },
   },
-].map((state) => ({ unit: 'short', by: '', noValue: 'Unknown', ...state }));
+].map((panel) => ({ unit: 'short', groupBy: '', noValue: 'Unknown', ...panel }));
 
 const EVENT_PANELS: readonly Panel[] = [
   {
@@ -67,7 +67,7 @@ const EVENT_PANELS: readonly Panel[] = [
     description: 'Events that the subscriber did not acknowledge in any attempt.',
   },
   buildMaxPanel('Inbox usage', 'colonnade_health_used_ratio{check="inbox"}', 'about', 'percentunit'),
-].map((chart) => ({ noValue: 'None', ...chart }));
+].map((panel) => ({ noValue: 'None', ...panel }));
 
 /** The charts of each dashboard, laid out three per row. */
 export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {

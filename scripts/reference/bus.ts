@@ -12,7 +12,7 @@ import { ENDPOINTS } from '../../packages/contracts/src/bus/permissions.ts';
 import { type AnyEventType, EVENT_DATA } from '../../packages/contracts/src/events/data.ts';
 import {
   cloudEventType,
-  EVENT_TYPES,
+  ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
   EVENTS_SUBJECTS,
   eventSubject,
@@ -73,7 +73,7 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
 
 export function renderBusPage(): string {
   const eventRows = [
-    ...EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
+    ...ESTATE_EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),

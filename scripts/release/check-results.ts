@@ -28,8 +28,8 @@ export async function checkTestResults(root: string): Promise<{ isComplete: bool
     const files = await selectFiles(root, { suite, paths: [] });
     const pendingLines = files.flatMap((file) => {
       const result = results.get(getResultKey(file, suite));
-      const objection = findReleaseBlocker(result, version);
-      if (objection !== undefined) return `  ${file}: ${objection}`;
+      const blocker = findReleaseBlocker(result, version);
+      if (blocker !== undefined) return `  ${file}: ${blocker}`;
       accepted.push(result as RecordedResult);
       return [];
     });

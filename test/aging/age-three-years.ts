@@ -24,21 +24,21 @@ const ROUND_DAYS = 13;
 /** No token expires in the month after this round, because an installation that is off can't warn of it. */
 const OFF_AFTER_ROUND = 36;
 
-export async function ageThreeYears(t: TestContext, setup: InstallationOptions = {}): Promise<void> {
+export async function ageThreeYears(t: TestContext, options: InstallationOptions = {}): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const site = await startInstallation(resources, setup);
+  const site = await startInstallation(resources, options);
   const clients = await setUpClients(site);
-  const followed = new Set<string>();
+  const followedAdvice = new Set<string>();
   for (let round = 0; ; round++) {
     await runWorkload(clients, round);
     for (const advice of await followHealthAdvice(clients)) {
       t.diagnostic(`day ${site.day()}: ${advice}`);
-      followed.add(advice);
+      followedAdvice.add(advice);
     }
     if (site.day() >= DAYS) break;
     await (round === OFF_AFTER_ROUND ? site.restart(31 * DAY_MS) : site.passTime(ROUND_DAYS * DAY_MS));
   }
-  assert.deepEqual(followed, new Set(ADVICE.map(({ name }) => name)));
+  assert.deepEqual(followedAdvice, new Set(ADVICE.map(({ name }) => name)));
   await assertRotated(clients);
   await assertBounded(clients);
   await assertAudited(site);

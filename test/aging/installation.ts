@@ -33,18 +33,18 @@ export type InstallationOptions = { env?: Record<string, string>; start?: typeof
 
 /** Starts an installation on a clock of its own. It keeps its ports across restarts. */
 export async function startInstallation(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   { env: extraEnv, start = startStack }: InstallationOptions,
 ) {
-  const { path: dir } = owner.use(await tempDir('aging'));
-  const host = owner.use(await createFaultyHost(dir, {}));
+  const { path: dir } = resources.use(await tempDir('aging'));
+  const host = resources.use(await createFaultyHost(dir, {}));
   const env: Record<string, string> = { ...host.env, ...SETTINGS, ...extraEnv };
   const redisUsers = new Map<string, string>();
   const launch = () => start({ dir: path.join(dir, 'data'), report() {}, exchangePort: 0, env, redisUsers });
   // An empty folder leaves out the hook that asks for refreshes, because no Salt master is there to follow them.
   await mkdir(path.join(dir, 'data', 'hooks.d', 'policy-generation-finished'), { recursive: true });
   let stack = await launch();
-  owner.defer(() => stack[Symbol.asyncDispose]());
+  resources.defer(() => stack[Symbol.asyncDispose]());
   const admin = { token: stack.secrets.adminToken, url: stack.api.url };
   return {
     admin,
@@ -66,8 +66,12 @@ export async function startInstallation(
     },
     /** Runs a command as the admin, who confirms whatever it asks. */
     async run(line: string): Promise<string> {
-      const cli = { HOME: dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
-      const { code, output } = await runAsOnTerminal(line.split(' '), { env: cli, cwd: dir, typed: 'yes\n' });
+      const cliEnv = { HOME: dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
+      const { code, output } = await runAsOnTerminal(line.split(' '), {
+        env: cliEnv,
+        cwd: dir,
+        typed: 'yes\n',
+      });
       assert.equal(code, 0, `${line}: ${output}`);
       return output;
     },

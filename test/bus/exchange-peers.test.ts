@@ -82,7 +82,7 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
 test('a pillar-api that stands down takes no logins or publications until it returns', async () => {
   const key = crypto.randomUUID();
   await using nats = await startTestNats({ configText: renderExchangeAccounts(key) });
-  let standsDown = false;
+  let isStandingDown = false;
   let change = new AbortController();
   let handledCounts = { logins: 0, events: 0 };
   await using _other = await connectExchange({ ...EXCHANGE_OPTIONS, servers: nats.url, key });
@@ -90,7 +90,7 @@ test('a pillar-api that stands down takes no logins or publications until it ret
     ...EXCHANGE_OPTIONS,
     servers: nats.url,
     key,
-    fitness: { isStandingDown: () => standsDown, nextChange: () => change.signal },
+    fitness: { isStandingDown: () => isStandingDown, nextChange: () => change.signal },
     async authenticate(service) {
       handledCounts.logins += 1;
       return await EXCHANGE_OPTIONS.authenticate(service);
@@ -102,7 +102,7 @@ test('a pillar-api that stands down takes no logins or publications until it ret
   });
   async function toggle(): Promise<void> {
     const previousChange = change;
-    standsDown = !standsDown;
+    isStandingDown = !isStandingDown;
     change = new AbortController();
     handledCounts = { logins: 0, events: 0 };
     previousChange.abort();

@@ -9,8 +9,8 @@ import {
   type NatsConnection,
   nkeyAuthenticator,
 } from '@nats-io/transport-node';
-import { deriveUserKey, type InternalAccount } from '../../packages/bus/src/exchange/keys.ts';
-import { isRefused } from '../support/bus-refusal.ts';
+import { deriveExchangeUserKey, type InternalAccount } from '../../packages/bus/src/exchange/keys.ts';
+import { isPermissionDenied } from '../support/bus-refusal.ts';
 import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -36,7 +36,7 @@ const open = async (options: ConnectionOptions) =>
     connection.close(),
   );
 const buildInternalLogin = (account: InternalAccount, exchangeKey: string = key) => ({
-  authenticator: nkeyAuthenticator(deriveUserKey(exchangeKey, account).getSeed()),
+  authenticator: nkeyAuthenticator(deriveExchangeUserKey(exchangeKey, account).getSeed()),
 });
 const buildExternalUser = (user: string) => ({
   login: { user, pass: 'right' },
@@ -94,7 +94,7 @@ async function listAllowedSubjects(
 ) {
   const allowedSubjects = new Set<string>();
   for (const subject of subjects)
-    if (!(await isRefused(nats, () => attempt(subject)))) allowedSubjects.add(subject);
+    if (!(await isPermissionDenied(nats, () => attempt(subject)))) allowedSubjects.add(subject);
   return allowedSubjects;
 }
 

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Bus, connectExchange, DONE, exchangeUser, renderExchangeAccounts } from '@colonnade/bus';
+import {
+  type Bus,
+  connectExchange,
+  DONE,
+  deriveExchangeUserKey,
+  renderExchangeAccounts,
+} from '@colonnade/bus';
 import {
   AUDIT_SUBJECTS,
   auditFileConsumer,
@@ -58,7 +64,7 @@ test('a stream with the name of an optional one is in the way only once that is 
   const before = await nats.readStreams();
   await nats.provision();
   await nats.startService('pillar-api');
-  assert.deepEqual(await (await nats.as('crypto-kms')).readEntries('KMS_STATE', 0), []);
+  assert.deepEqual(await (await nats.connectAs('crypto-kms')).readEntries('KMS_STATE', 0), []);
   await assert.rejects(nats.provision({ kmsState: true }), /KMS_STATE belongs to another application/u);
   assert.deepEqual(
     (await nats.readStreams()).filter(({ config }) => names.includes(config.name)),
@@ -72,10 +78,10 @@ test("services refuse to start on another application's streams, and neither rea
     const { stream, durable, user } = consumer;
     await nats.addShopStream(stream);
     await nats.shop.consumers.add(stream, { durable_name: durable, ack_policy: AckPolicy.Explicit });
-    assert.match(await readOnce(await nats.as(user), consumer), /belongs to another application/u);
+    assert.match(await readOnce(await nats.connectAs(user), consumer), /belongs to another application/u);
     assert.equal((await nats.shop.consumers.info(stream, durable)).num_pending, 1);
   }
-  await assert.rejects((await nats.as('pillar-api')).trimStream('EVENTS_EXTERNAL', 1), /belongs to/u);
+  await assert.rejects((await nats.connectAs('pillar-api')).trimStream('EVENTS_EXTERNAL', 1), /belongs to/u);
   // A service starts anyway if NATS is slow to answer.
   await waitFor('the refusal', async () => {
     await assert.rejects(nats.startService('pillar-api'), {
@@ -116,7 +122,7 @@ test('a provisioner that lacks a permission is told where to find the whole list
 test("another application's stream on the exchange is not listed, replaced or deleted as an inbox", async () => {
   const key = crypto.randomUUID();
   await using server = await startTestNats({ configText: renderExchangeAccounts(key) });
-  const authenticator = nkeyAuthenticator(exchangeUser(key, 'EXCHANGE').getSeed());
+  const authenticator = nkeyAuthenticator(deriveExchangeUserKey(key, 'EXCHANGE').getSeed());
   await using other = await connect({ servers: server.url, authenticator });
   const { streams } = await jetstreamManager(other);
   const { config } = await streams.add({ name: 'INBOX_mail', subjects: ['mail.>'] });

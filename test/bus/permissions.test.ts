@@ -18,7 +18,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { isRefused } from '../support/bus-refusal.ts';
+import { isPermissionDenied } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /** Subjects other than endpoints that would be dangerous in the wrong hands. */
@@ -90,7 +90,7 @@ describe('NATS permissions', () => {
       for (const subject of DANGEROUS_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
         assert.equal(
-          await isRefused(connection, (client) => client.publish(subject, '{}')),
+          await isPermissionDenied(connection, (client) => client.publish(subject, '{}')),
           expected,
           subject,
         );
@@ -102,7 +102,7 @@ describe('NATS permissions', () => {
       const allowed = getBusPermissions(user).subscribe.filter((permission) => !permission.includes(' '));
       for (const subject of EAVESDROP_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
-        const result = await isRefused(
+        const result = await isPermissionDenied(
           connection,
           (client) => void client.subscribe(subject, { callback: () => {} }),
         );
@@ -115,12 +115,15 @@ describe('NATS permissions', () => {
     const connection = await bus.connectRaw('crypto-kms');
     const subject = 'colonnade.kms.v1.seal.api';
     assert.equal(
-      await isRefused(connection, (client) => void client.subscribe(subject, { callback: () => {} })),
+      await isPermissionDenied(
+        connection,
+        (client) => void client.subscribe(subject, { callback: () => {} }),
+      ),
       true,
       'no queue',
     );
     assert.equal(
-      await isRefused(
+      await isPermissionDenied(
         connection,
         (client) => void client.subscribe(subject, { queue: 'mine', callback: () => {} }),
       ),
@@ -128,7 +131,7 @@ describe('NATS permissions', () => {
       'another queue',
     );
     assert.equal(
-      await isRefused(
+      await isPermissionDenied(
         connection,
         (client) => void client.subscribe(subject, { queue: 'crypto-kms', callback: () => {} }),
       ),
@@ -165,7 +168,7 @@ describe('NATS permissions', () => {
       for (const subject of CONSUMER_CHANGES) {
         const expected = !allowed.includes(subject);
         assert.equal(
-          await isRefused(connection, (client) => client.publish(subject, '{}')),
+          await isPermissionDenied(connection, (client) => client.publish(subject, '{}')),
           expected,
           `${user} ${subject}`,
         );

@@ -98,8 +98,8 @@ describe('in operator mode', () => {
   const configText = `max_payload: 4MB\n${operator.configText}`;
   const warnings: string[] = [];
   const logger = { info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
-  const login = (servers: string, nkeySeed: string, limitMs = 20_000) =>
-    connectBus({ servers, nkeySeed, timeoutMs: limitMs, user: 'provisioner', name: 'test', logger });
+  const login = (servers: string, nkeySeed: string, timeoutMs = 20_000) =>
+    connectBus({ servers, nkeySeed, timeoutMs, user: 'provisioner', name: 'test', logger });
 
   test("a .creds file works even if it was saved on Windows, and the account's limits are checked", async () => {
     await using nats = await startTestNats({ configText });

@@ -24,7 +24,7 @@ test('a new installation gets 2 GiB for the events of services, and keeps it', a
     [await provisionAndReadSize(nats, DEFAULTS), await provisionAndReadSize(nats, {})],
     [2048, 2048],
   );
-  const { changes } = await (await nats.as('provisioner')).planStreams({ maxServiceEventsBytes: MIB });
+  const { changes } = await (await nats.connectAs('provisioner')).planStreams({ maxServiceEventsBytes: MIB });
   assert.deepEqual(
     changes.map(({ removedBy }) => removedBy),
     ['maxServiceEventsBytes'],

@@ -37,12 +37,12 @@ export async function startSharedAccount(options: Options = {}) {
   const warnings: string[] = [];
   const logger = { info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
   const getSeed = (user: BusUser) => keys.get(user)?.seed ?? '';
-  const as = async (user: BusUser) =>
+  const connectAs = async (user: BusUser) =>
     resources.use(await connectBus({ servers, user, name: user, nkeySeed: getSeed(user), logger }));
   return {
     shop,
     warnings,
-    as,
+    connectAs,
     async startService(user: BusUser) {
       const config = {
         natsUrl: servers,
@@ -52,7 +52,7 @@ export async function startSharedAccount(options: Options = {}) {
       return resources.use(await connectService(user, config, logger));
     },
     provision: async (settings: StreamSettings = {}) =>
-      (await as('provisioner')).provisionStreams({ ...STREAM_SIZES, ...settings }),
+      (await connectAs('provisioner')).provisionStreams({ ...STREAM_SIZES, ...settings }),
     async addShopStream(name: string, config: Partial<StreamConfig> = {}) {
       await shop.streams.add({ name, subjects: [`shop.${name}`], ...config });
       await shop.jetstream().publish(`shop.${name}`, 'an order');

@@ -22,7 +22,7 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { isRefused } from '../support/bus-refusal.ts';
+import { isPermissionDenied } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /**
@@ -32,7 +32,7 @@ import { type RealBus, startRealBus } from '../support/real-bus.ts';
  */
 type Access = {
   /** The endpoints that the user may call, without `colonnade.` and the version. `*` matches the rest of the name. */
-  asks: readonly string[];
+  endpoints: readonly string[];
   /** The events that the user may publish. */
   events?: readonly string[];
   /** Stream permissions, such as `read AUDIT as file`. */
@@ -59,7 +59,7 @@ const EVENTS = [
 
 const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
   'pillar-api': {
-    asks: [
+    endpoints: [
       'kms.*.api',
       'kms.open.workload',
       'kms.keys-list',
@@ -83,7 +83,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     ],
   },
   'pillar-merger': {
-    asks: [
+    endpoints: [
       'kms.open.merger',
       'kms.bundle.merger',
       'kms.release.merger',
@@ -96,19 +96,19 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     streams: ['see AUDIT'],
   },
   'crypto-kms': {
-    asks: [],
+    endpoints: [],
     events: ['key.rotated'],
     streams: ['read which tasks live', 'read the keys', 'write the keys', 'see AUDIT'],
   },
   'audit-sink': {
-    asks: [],
+    endpoints: [],
     events: ['audit.alert'],
     streams: ['read AUDIT as file', 'read AUDIT as webhook', 'let AUDIT go', 'anchor', 'see AUDIT'],
     deadLetters: true,
   },
-  'tls-rotator': { asks: [], events: ['tls.node_rotated'] },
+  'tls-rotator': { endpoints: [], events: ['tls.node_rotated'] },
   'hook-runner': {
-    asks: [
+    endpoints: [
       'merger.compile',
       'merger.refresh',
       'estate.list-touched',
@@ -129,7 +129,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     ],
   },
   operator: {
-    asks: ['kms.keys-list', 'kms.jwks', 'merger.explain', 'tls.*'],
+    endpoints: ['kms.keys-list', 'kms.jwks', 'merger.explain', 'tls.*'],
     streams: [
       'read anchors',
       'read dead letters',
@@ -138,7 +138,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     ],
   },
   provisioner: {
-    asks: [],
+    endpoints: [],
     streams: POSSIBLE_STREAMS.flatMap((stream) => [`see ${stream}`, `make ${stream}`, `change ${stream}`]),
   },
 };
@@ -197,9 +197,9 @@ describe('a stolen nkey', () => {
   after(() => bus[Symbol.asyncDispose]());
 
   for (const user of BUS_USERS) {
-    const { asks, events = [], streams = [], deadLetters = false } = EXPECTED_ACCESS[user];
+    const { endpoints, events = [], streams = [], deadLetters = false } = EXPECTED_ACCESS[user];
     const canPublish = (connection: NatsConnection, subject: string) =>
-      isRefused(connection, (client) => client.publish(subject, '{}')).then((refused) => !refused);
+      isPermissionDenied(connection, (client) => client.publish(subject, '{}')).then((refused) => !refused);
 
     test(`of ${user} can call only the documented endpoints`, async () => {
       const connection = await bus.connectRaw(user);
@@ -207,11 +207,11 @@ describe('a stolen nkey', () => {
         const name = subject.replace(/^colonnade\.([a-z-]+)\.v1/u, '$1');
         assert.equal(
           await canPublish(connection, subject),
-          asks.some((pattern) => matchesPattern(pattern, name)),
+          endpoints.some((pattern) => matchesPattern(pattern, name)),
           name,
         );
       }
-      for (const pattern of asks)
+      for (const pattern of endpoints)
         assert.ok(
           ENDPOINTS.some(({ subject }) =>
             matchesPattern(pattern, subject.replace('colonnade.', '').replace('.v1', '')),
@@ -245,7 +245,7 @@ describe('a stolen nkey', () => {
           isOwn && user !== 'operator',
           `record of ${other}`,
         );
-        const isInboxRefused = await isRefused(
+        const isInboxRefused = await isPermissionDenied(
           connection,
           (client) => void client.subscribe(`${inboxPrefix(other)}.>`, IGNORE_MESSAGES),
         );
@@ -253,13 +253,13 @@ describe('a stolen nkey', () => {
       }
       for (const { subject, server } of ENDPOINTS) {
         const options = { ...IGNORE_MESSAGES, queue: server };
-        const isServeRefused = await isRefused(
+        const isServeRefused = await isPermissionDenied(
           connection,
           (client) => void client.subscribe(subject, options),
         );
         assert.equal(isServeRefused, server !== user, `in place of ${server}: ${subject}`);
         assert.ok(
-          await isRefused(connection, (client) => void client.subscribe(subject, IGNORE_MESSAGES)),
+          await isPermissionDenied(connection, (client) => void client.subscribe(subject, IGNORE_MESSAGES)),
           `overheard: ${subject}`,
         );
       }

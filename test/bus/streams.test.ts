@@ -39,20 +39,20 @@ describe('the streams', () => {
     (await bus.connectAs('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
   /** Returns a provisioner connection on which requests that match `pattern` fail with `message`. */
   const createFailingConnection = async (pattern: RegExp, message: string) => {
-    const asked: string[] = [];
+    const requestedSubjects: string[] = [];
     const connection = new Proxy(await bus.connectRaw('provisioner'), {
       get(target, property) {
         const member: unknown = Reflect.get(target, property, target);
         if (typeof member !== 'function') return member;
         if (property !== 'request') return member.bind(target);
         return (subject: string, ...rest: unknown[]) => {
-          asked.push(subject);
+          requestedSubjects.push(subject);
           if (pattern.test(subject)) throw new Error(message);
           return member.call(target, subject, ...rest);
         };
       },
     });
-    return { connection, asked };
+    return { connection, requestedSubjects };
   };
   const listConsumers = async () => {
     const names: string[] = [];
@@ -161,9 +161,12 @@ describe('the streams', () => {
 
   test('a server timeout is not mistaken for a missing stream or consumer', async () => {
     for (const pattern of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
-      const { connection, asked } = await createFailingConnection(pattern, 'no answer within the time');
+      const { connection, requestedSubjects } = await createFailingConnection(
+        pattern,
+        'no answer within the time',
+      );
       await assert.rejects(planStreams(connection, SIZES, console), /no answer/u);
-      assert.match(asked.at(-1) ?? '', pattern);
+      assert.match(requestedSubjects.at(-1) ?? '', pattern);
     }
   });
 

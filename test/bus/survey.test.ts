@@ -52,9 +52,9 @@ test('a survey still lists the processes when a stream cannot be read, and a sta
   await using api = await connect('pillar-api', 'a');
   await using _service = await api.serve({ name: 'pillar-api', version: '0.4.0', description: 'API' }, []);
   await waitFor('both processes', async () => {
-    const { vitals, storageFault } = await api.survey();
+    const { vitals, storageFailure } = await api.survey();
     assert.deepEqual(vitals.map(({ host }) => host).sort(), ['a', 'b']);
-    assert.ok(storageFault);
+    assert.ok(storageFailure);
     return true;
   });
 });
@@ -67,16 +67,16 @@ test('a process that stands down leaves its queue group but is still listed, and
   const id = randomUUID();
   using _listening = kms.peers.listen(id, () => assert.fail('the channel is not permitted'));
   kms.peers.send(ALL_PEERS, { id, host: 'a', role: '', asked_at_ms: 0 });
-  let standsDown = false;
+  let isStandingDown = false;
   let change = new AbortController();
   const toggle = async () => {
     const previousChange = change;
-    standsDown = !standsDown;
+    isStandingDown = !isStandingDown;
     change = new AbortController();
     previousChange.abort();
     await waitFor('the server to know', () => kms.ping().then(() => true));
   };
-  const fitness = { isStandingDown: () => standsDown, nextChange: () => change.signal };
+  const fitness = { isStandingDown: () => isStandingDown, nextChange: () => change.signal };
   const hex = 'a'.repeat(64);
   await using _served = await kms.serve(
     { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },

@@ -21,7 +21,7 @@ import { buildConsole } from '../../packages/console/src/build.ts';
 import { getCaseCount } from '../support/generated-cases.ts';
 import { fc } from '../support/property.ts';
 
-const write = (value: Value | undefined) => (value === undefined ? undefined : stringifyOrdered(value));
+const stringify = (value: Value | undefined) => (value === undefined ? undefined : stringifyOrdered(value));
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const OLD = sealed('a');
 const NEW = sealed('b');
@@ -86,7 +86,7 @@ for (const [name, [base, mine, theirs, expected, conflicts = []]] of Object.entr
   test(`keeping both ${expected === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
     const merged = mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs));
     assert.deepEqual(
-      [write(merged?.outline), merged?.conflicts.map(({ path }) => path) ?? []],
+      [stringify(merged?.outline), merged?.conflicts.map(({ path }) => path) ?? []],
       [expected, conflicts],
     );
   });
@@ -162,7 +162,7 @@ test('changes to different fields are all kept, and the base fields keep their o
 
 test('an override holds only the fields that differ', () => {
   const inherited = parseValue('{"a":{"x":1,"y":1},"l":[1],"p":{"!secret":null}}');
-  const formatChangedFields = (json: string) => write(pickChangedFields(inherited, parseValue(json)));
+  const formatChangedFields = (json: string) => stringify(pickChangedFields(inherited, parseValue(json)));
   assert.equal(
     formatChangedFields('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'),
     '{"a":{"y":2},"l":[1,2]}',
@@ -174,7 +174,7 @@ test('an override holds only the fields that differ', () => {
 test('where lists are appended, an override holds the new items, and the inherited ones stay', () => {
   const inherited = parseValue('{"l":[1,null,1],"m":{"x":1}}');
   const desired = parseValue('{"l":[null,1,1.0,null],"m":{}}');
-  assert.equal(write(pickChangedFields(inherited, desired, true)), '{"l":[1.0,null]}');
+  assert.equal(stringify(pickChangedFields(inherited, desired, true)), '{"l":[1.0,null]}');
   assert.deepEqual(findKeptFields(inherited, desired, true), [['l'], ['m', 'x']]);
   assert.deepEqual(findKeptFields(inherited, desired, false), [['m', 'x']]);
 });
@@ -200,7 +200,7 @@ test('a byte order mark and CRLF change nothing in JSON, YAML or one line of tex
   ] as const) {
     const crlf = text.replaceAll('\n', '\r\n');
     for (const saved of [text, crlf, `\ufeff${text}`, `\ufeff${crlf}`])
-      assert.equal(write(await readFileValue(name, saved, isSecret)), json, JSON.stringify(saved));
+      assert.equal(stringify(await readFileValue(name, saved, isSecret)), json, JSON.stringify(saved));
   }
 });
 

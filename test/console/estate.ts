@@ -125,9 +125,9 @@ export async function fillShopEstate(world: TestStack): Promise<Map<string, stri
   // The API cannot backdate changes, so write to the store directly.
   await using store = await openSqliteStore({ path: world.stack.storePath });
   await writeAll(store, 24, (index) =>
-    putMinion(`shop-${index + 1}.example`, index < 3 ? ['canary', 'shops'] : ['shops']),
+    buildMinionMutation(`shop-${index + 1}.example`, index < 3 ? ['canary', 'shops'] : ['shops']),
   );
-  await writeAll(store, 1, () => putMinion('desk-1.example', ['offices']));
+  await writeAll(store, 1, () => buildMinionMutation('desk-1.example', ['offices']));
   const sealed = await sealSecret(world, store);
   const pids = new Map<string, string>();
   for (const [hours, by, scope, values] of HISTORY) {
@@ -152,7 +152,7 @@ export async function fillShopEstate(world: TestStack): Promise<Map<string, stri
 /** Adds 50,000 minions to the collection `fleet`, and a minion with six scopes and 3,000 keys. Every third key overrides another. */
 export async function fillFleet({ stack }: TestStack): Promise<void> {
   await using store = await openSqliteStore({ path: stack.storePath });
-  const create = (scope: string, index: number): Mutation => {
+  const buildPillarMutation = (scope: string, index: number): Mutation => {
     const name = `value_${String(index).padStart(4, '0')}`;
     const value = fromPlain({ port: index, host: 'a.example' });
     return {
@@ -160,10 +160,10 @@ export async function fillFleet({ stack }: TestStack): Promise<void> {
       record: { pid: randomUUID(), ...toTarget(scope), name, value, isSecret: false },
     };
   };
-  await writeAll(store, 50_000, (index) => putMinion(`node-${index}.example`, ['fleet']));
-  await writeAll(store, 1, () => putMinion('big.example', ['canary', 'databases', 'shops']));
-  await writeAll(store, 3000, (index) => create('big.example', index));
-  await writeAll(store, 1000, (index) => create('databases', 3 * index));
+  await writeAll(store, 50_000, (index) => buildMinionMutation(`node-${index}.example`, ['fleet']));
+  await writeAll(store, 1, () => buildMinionMutation('big.example', ['canary', 'databases', 'shops']));
+  await writeAll(store, 3000, (index) => buildPillarMutation('big.example', index));
+  await writeAll(store, 1000, (index) => buildPillarMutation('databases', 3 * index));
 }
 
 /** Adds a minion whose master serves generations, and a value of `motd` that `GATE_HOOK` refuses. */
@@ -223,7 +223,7 @@ function toTarget(scope: string) {
   return scope in PARENTS ? collectionTarget(scope, BOOTSTRAP_SUB) : minionTarget(scope, MASTER);
 }
 
-function putMinion(id: string, collections: string[]): Mutation {
+function buildMinionMutation(id: string, collections: string[]): Mutation {
   return {
     kind: 'minion.put',
     expect: 'absent',

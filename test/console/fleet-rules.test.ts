@@ -30,7 +30,7 @@ function markAsTyped(draft: RuleDraft): RuleDraft {
     : { ...draft, stored: undefined };
 }
 
-function read(...conditions: Partial<ConditionDraft>[]) {
+function parseConditions(...conditions: Partial<ConditionDraft>[]) {
   return parseRuleDraft({
     join: 'all',
     parts: conditions.map((condition) => ({ ...NEW_CONDITION, ...condition })),
@@ -61,12 +61,18 @@ test('a rule is described in words, with invisible characters escaped', () => {
 });
 
 test('a draft reports what is missing', () => {
-  assert.deepEqual(read(), {});
-  assert.equal(read({}).fault, 'Enter a pattern for minion_id.');
-  assert.equal(read({ field: 'roles', op: 'in', text: ' \n' }).fault, 'Enter a value for roles.');
-  assert.match(read({ field: 'properties', path: 'rack.', op: 'exists' }).fault ?? '', /^Name the property/u);
-  assert.match(read({ op: 'in', text: 'a\n'.repeat(65) }).fault ?? '', /at most 64 values/u);
-  assert.match(read(...Array(65).fill({ text: '*' })).fault ?? '', /at most 64 conditions/u);
+  assert.deepEqual(parseConditions(), {});
+  assert.equal(parseConditions({}).problem, 'Enter a pattern for minion_id.');
+  assert.equal(
+    parseConditions({ field: 'roles', op: 'in', text: ' \n' }).problem,
+    'Enter a value for roles.',
+  );
+  assert.match(
+    parseConditions({ field: 'properties', path: 'rack.', op: 'exists' }).problem ?? '',
+    /^Name the property/u,
+  );
+  assert.match(parseConditions({ op: 'in', text: 'a\n'.repeat(65) }).problem ?? '', /at most 64 values/u);
+  assert.match(parseConditions(...Array(65).fill({ text: '*' })).problem ?? '', /at most 64 conditions/u);
 });
 
 test('negations and comparisons survive the form', () => {
@@ -76,5 +82,5 @@ test('negations and comparisons survive the form', () => {
   const draft = toRuleDraft(rule);
   assert.deepEqual(parseRuleDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule });
   assert.equal(describeRule({ not: old }), 'not (os.version is below 22.10)');
-  assert.match(read({ op: 'ge', text: 'new' }).fault ?? '', /an integer or a version/u);
+  assert.match(parseConditions({ op: 'ge', text: 'new' }).problem ?? '', /an integer or a version/u);
 });

@@ -7,10 +7,11 @@ import { createEstateWriter } from '../support/stack.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE, waitUntilLoaded } from './browser.ts';
 import { addUser, fillShopEstate, holdBackValue, MASTER, SHOP_SCREEN, writeHook } from './estate.ts';
 import { createScenes } from './scenes.ts';
-import { startSystem } from './system-estate.ts';
+import { startTestSystem } from './system-estate.ts';
 
 const LAPTOP = { width: 1366, height: 768 };
-const HIDDEN_PX = "document.querySelector('main').scrollHeight - document.querySelector('main').clientHeight";
+const HIDDEN_HEIGHT_SCRIPT =
+  "document.querySelector('main').scrollHeight - document.querySelector('main').clientHeight";
 const VARIANTS = [
   ['light', 'light', LAPTOP],
   ['dark', 'dark', LAPTOP],
@@ -20,7 +21,7 @@ const VARIANTS = [
 
 const [dir = path.join('.colonnade', 'pictures'), ...selectedScenes] = process.argv.slice(2);
 
-await using system = await startSystem();
+await using system = await startTestSystem();
 const { world } = system;
 await using browser = await launchBrowser();
 const tab = await openTab(browser, world.stack.api.url);
@@ -165,7 +166,7 @@ async function takeScreenshots(sceneGroup: Record<string, () => Promise<unknown>
     for (const [variant, colorScheme, size] of VARIANTS) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(size);
-      const hiddenPx = await page.evaluate<number>(HIDDEN_PX);
+      const hiddenPx = await page.evaluate<number>(HIDDEN_HEIGHT_SCRIPT);
       await page.setViewportSize({ ...size, height: size.height + hiddenPx });
       await page.screenshot({ path: path.join(dir, `${name}-${variant}.png`) });
     }

@@ -30,7 +30,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
     const pids = new Map<string, string>();
     let world: TestStack;
     let tab: ConsoleTab;
-    let proposal: string;
+    let proposalScreen: string;
 
     before(async () => {
       ({ world, tab } = getContext());
@@ -111,7 +111,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       await tab.waitForText('For all 12 of prod');
       await page.reload();
       await tab.waitForText('needs 1 approval, and has 0');
-      proposal = page.url().split('#/')[1] ?? '';
+      proposalScreen = page.url().split('#/')[1] ?? '';
       assert.equal(await page.textContent('h1'), `Proposals / ${MARKUP}`);
       assert.deepEqual(await page.locator('.diff > *').allTextContents(), [
         'old',
@@ -149,7 +149,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.equal((await approval).status(), 412);
       await tab.page.locator('.sheets > :first-child:focus', { hasText: 'since you opened it' }).waitFor();
       await tab.waitForText(/^clock$/u);
-      assert.deepEqual((await callApi('GET', `/${proposal}`)).approvals, []);
+      assert.deepEqual((await callApi('GET', `/${proposalScreen}`)).approvals, []);
       assert.equal(await fetchValue('ntp'), 'old');
       await tab.button('Approve').click();
       await tab.waitForText('and has 1');
@@ -157,7 +157,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.deepEqual(await listPendingProposals(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
 
       await referToNtp('timer');
-      await tab.goTo(proposal);
+      await tab.goTo(proposalScreen);
       await tab.waitForText('since lead approved it');
       assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
       assert.deepEqual(await findAccessibilityProblems(tab.page), []);

@@ -11,7 +11,7 @@ import {
 } from './browser.ts';
 import { addUser } from './estate.ts';
 import { createKeyboard } from './keyboard.ts';
-import { startSystem, type TestSystem } from './system-estate.ts';
+import { startTestSystem, type TestSystem } from './system-estate.ts';
 
 const MARKUP = '<b>first</b>';
 
@@ -33,7 +33,7 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
   };
 
   before(async () => {
-    system = resources.use(await startSystem());
+    system = resources.use(await startTestSystem());
     shop = await system.addDeadLetters([MARKUP, 'second', 'third', 'fourth', 'fifth']);
     tab = await openTab(resources.use(await launchBrowser()), system.world.stack.api.url);
     await tab.signIn(system.world.stack.secrets.adminToken);

@@ -246,8 +246,9 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
       );
     await waitFor('a working issuer', isIssuerHealthy, longWait);
     await issuerResources.disposeAsync();
-    const cause = /^crypto-kms on \S+, pillar-api on \S+: cannot fetch \S+ \(ECONNREFUSED\)/u;
-    const findProblem = async () => (await fetchHealth()).problems.find(({ detail }) => cause.test(detail));
+    const problemPattern = /^crypto-kms on \S+, pillar-api on \S+: cannot fetch \S+ \(ECONNREFUSED\)/u;
+    const findProblem = async () =>
+      (await fetchHealth()).problems.find(({ detail }) => problemPattern.test(detail));
     const { urgency, title } = await waitFor('the problem', findProblem, longWait);
     assert.deepEqual([urgency, title], ['now', `Sign-in through ${issuer} fails`]);
     const headers = { authorization: `Bearer ${world.adminToken}` };

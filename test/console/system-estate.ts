@@ -15,10 +15,10 @@ import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { MASTER } from './estate.ts';
 
-export type TestSystem = Awaited<ReturnType<typeof startSystem>>;
+export type TestSystem = Awaited<ReturnType<typeof startTestSystem>>;
 
 /** Starts an empty installation with an exchange, an audit webhook, and a port for a cluster's audit records. */
-export async function startSystem() {
+export async function startTestSystem() {
   await using setup = new AsyncDisposableStack();
   const { path: dir } = setup.use(await tempDir('system'));
   /** The status with which each webhook responds, and the bodies that the subscriber's has accepted. */
@@ -131,7 +131,7 @@ export async function startSystem() {
       const rotator = await startRotatorProcess(plane.kubeconfig, { dir, env });
       // A graceful stop would wait for the node.
       resources.defer(() => rotator.kill());
-      await plane.cluster.apply('common-tls', plane.spec({ restart: { minimumWaitSeconds: 600 } }));
+      await plane.cluster.createIngress('common-tls', plane.spec({ restart: { minimumWaitSeconds: 600 } }));
       await plane.cluster.waitForCondition('common-tls', 'Ready', 'True Rotated');
       await plane.cluster.setSecret('ingress', plane.createMaterial('second'));
       return rotator;

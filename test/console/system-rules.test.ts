@@ -6,7 +6,7 @@ import { addSample, computeCounterGrowth } from '../../packages/console/app/scre
 
 test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
   let samples: ReturnType<typeof addSample> = [];
-  const count = (second: number, total: number | undefined, started = 'early') => {
+  const recordSample = (second: number, total: number | undefined, started = 'early') => {
     samples = addSample(samples, {
       at: new Date(1000 * second).toISOString(),
       parts: [{ name: 'pillar-merger', state: 'working', problems: [], count: total }],
@@ -15,7 +15,13 @@ test('traffic is the growth of a counter within a minute, and a new process is n
     return computeCounterGrowth(samples, 'pillar-merger');
   };
   assert.deepEqual(
-    [count(0, 100), count(5, 120), count(10, undefined), count(64, 121), count(70, 900, 'late')],
+    [
+      recordSample(0, 100),
+      recordSample(5, 120),
+      recordSample(10, undefined),
+      recordSample(64, 121),
+      recordSample(70, 900, 'late'),
+    ],
     [0, 20, 0, 1, 0],
   );
 });

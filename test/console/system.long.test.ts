@@ -16,7 +16,7 @@ import {
 } from './browser.ts';
 import { addUser, GATE_HOOK, MASTER, writeHook } from './estate.ts';
 import { createKeyboard } from './keyboard.ts';
-import { startSystem, type TestSystem } from './system-estate.ts';
+import { startTestSystem, type TestSystem } from './system-estate.ts';
 
 const nodesSkipReason = (await skipWithoutKube()) || skipWithoutNodes();
 
@@ -35,7 +35,7 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
   const signInAsAdmin = (screen: string) => tab.signIn(system.world.stack.secrets.adminToken, screen);
 
   before(async () => {
-    system = resources.use(await startSystem());
+    system = resources.use(await startTestSystem());
     tab = await openTab(resources.use(await launchBrowser()), system.world.stack.api.url);
     tab.page.setDefaultTimeout(90_000);
     await signInAsAdmin('');

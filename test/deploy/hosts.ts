@@ -65,7 +65,7 @@ export async function startHosts(
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(`${key}.known`, `* ${await readFile(`${key}.pub`, 'utf8')}`);
   const ssh = ['-F', 'none', '-i', key, '-o', 'IdentityAgent=none', '-o', `UserKnownHostsFile=${key}.known`];
-  const create = (number: number): SimulatedHost => {
+  const createHost = (number: number): SimulatedHost => {
     const address = network.address(number);
     const name = network.namespace(number);
     const root = path.join(dir, String(number));
@@ -112,10 +112,10 @@ export async function startHosts(
     return { address, sh, boot, cutLink, restoreLink, setIsolated, destroy };
   };
   const all = [
-    create(1),
-    create(2),
-    create(3),
-    ...Array.from({ length: count - 3 }, (_, index) => create(4 + index)),
+    createHost(1),
+    createHost(2),
+    createHost(3),
+    ...Array.from({ length: count - 3 }, (_, index) => createHost(4 + index)),
   ] as const;
   setup.defer(() => runOnAllHosts(all, 'destroy'));
   await runOnAllHosts(all, 'boot');

@@ -42,7 +42,7 @@ describe('an installation on one host', { skip: await skipWithoutSite(), timeout
 for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secrets/mongodb-$user; done`);
     const { stderr } = await operator.attempt('colonnade backup restore one --replace --yes');
     assert.match(stderr, /nothing was changed: MongoDB has no user colonnade-pillar-api/u);
-    await outside.runPrinted(stderr);
+    await outside.runPrintedCommands(stderr);
   });
 
   test('is restored onto three hosts and that replica set, and its old data is set aside', async () => {
@@ -58,7 +58,7 @@ for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secre
     await outside.run('pillars', { revokePrivilegesFromRole: 'colonnade_api', privileges });
     const { stderr } = await site.operator.attempt('colonnade deploy apply --dry-run');
     assert.match(stderr, /colonnade-pillar-api lacks remove on pillars/u);
-    await outside.runPrinted(stderr);
+    await outside.runPrintedCommands(stderr);
     await site.operator.run('colonnade deploy apply --dry-run');
   });
 

@@ -33,7 +33,7 @@ export async function createOperator(commandPrefix: readonly string[] = []) {
     });
   return {
     resolvePath,
-    enter: commandPrefix,
+    commandPrefix,
     attempt,
     /** Runs a shell command that must succeed, and returns its standard output. */
     async run(line: string) {

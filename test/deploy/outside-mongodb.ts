@@ -61,7 +61,7 @@ export async function startOutsideMongodb(address: string) {
   }
 
   /** Runs the mongosh commands in a message, and answers their prompts with `password`. */
-  async function runPrinted(message: string): Promise<void> {
+  async function runPrintedCommands(message: string): Promise<void> {
     const commands = [...message.matchAll(/^ +db\.getSiblingDB\("(\w+)"\)\.runCommand\((.*)\)$/gmu)];
     assert.notEqual(commands.length, 0, message);
     for (const [, database = '', command = ''] of commands)
@@ -79,7 +79,7 @@ export async function startOutsideMongodb(address: string) {
     caFile: ca.certFile,
     password: PASSWORD,
     run,
-    runPrinted,
+    runPrintedCommands,
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

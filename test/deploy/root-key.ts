@@ -6,21 +6,21 @@ import { waitFor } from '../support/wait-for.ts';
 import type { SimulatedHost } from './hosts.ts';
 import { LONG_WAIT, type Site } from './site.ts';
 
-const TPM = '/var/lib/swtpm';
+const TPM_DIR = '/var/lib/swtpm';
 /** Clients connect through this folder. `socket` belongs to swtpm, and `socket.ctrl` to the manager below. */
-const CLIENT_DIR = `${TPM}/front`;
+const CLIENT_DIR = `${TPM_DIR}/front`;
 
 /**
  * systemd leaves its sessions open, and a TPM has room for only three. On a real host, the kernel's /dev/tpmrm0 closes
  * them. Here, this manager closes them with TPM2_FlushContext whenever a client connects to the control socket, which
  * every client does first.
  */
-const MANAGER = `const { connect, createServer } = require('node:net');
+const MANAGER_SCRIPT = `const { connect, createServer } = require('node:net');
 process.on('uncaughtException', console.error);
 createServer((client) => {
-  const tpm = connect('${TPM}/socket');
+  const tpm = connect('${TPM_DIR}/socket');
   const handles = ['02', '03', '80'].flatMap((kind) => ['0', '1', '2'].map((slot) => kind + '00000' + slot));
-  tpm.on('close', () => client.pipe(connect('${TPM}/socket.ctrl')).pipe(client));
+  tpm.on('close', () => client.pipe(connect('${TPM_DIR}/socket.ctrl')).pipe(client));
   (function flush() {
     if (handles.length === 0) return tpm.destroy();
     tpm.once('data', flush).write(Buffer.from('80010000000e00000165' + handles.pop(), 'hex'));
@@ -31,16 +31,19 @@ createServer((client) => {
 /** Gives a host a new software TPM for systemd and SSH commands to use, destroying any earlier one. */
 export async function installTpm(host: SimulatedHost): Promise<void> {
   await host.sh(`set -e
-[ ! -d ${TPM} ] || systemctl stop swtpm tpm-manager
-rm -rf ${TPM}; mkdir -p ${CLIENT_DIR}; ln -s ../socket ${CLIENT_DIR}/socket
-echo ${btoa(MANAGER)} | base64 -d >${TPM}/manager.cjs
+[ ! -d ${TPM_DIR} ] || systemctl stop swtpm tpm-manager
+rm -rf ${TPM_DIR}; mkdir -p ${CLIENT_DIR}; ln -s ../socket ${CLIENT_DIR}/socket
+echo ${btoa(MANAGER_SCRIPT)} | base64 -d >${TPM_DIR}/manager.cjs
 cd /etc/systemd
-printf '[Service]\\nExecStart=/usr/bin/swtpm ${buildSwtpmArgs(TPM).join(' ')}\\n' >system/swtpm.service
-printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM}/manager.cjs\\n' >system/tpm-manager.service
+printf '[Service]\\nExecStart=/usr/bin/swtpm ${buildSwtpmArgs(TPM_DIR).join(' ')}\\n' >system/swtpm.service
+printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM_DIR}/manager.cjs\\n' >system/tpm-manager.service
 printf '[Manager]\\nManagerEnvironment=${formatTpmVariable(CLIENT_DIR)}\\nDefaultEnvironment=${formatTpmVariable(CLIENT_DIR)}\\n' >system.conf
 systemctl daemon-reload; systemctl start swtpm tpm-manager
 grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${formatTpmVariable(CLIENT_DIR)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
-  const sockets = [TPM, CLIENT_DIR].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);
+  const sockets = [TPM_DIR, CLIENT_DIR].flatMap((dir) => [
+    `[ -S ${dir}/socket ]`,
+    `[ -S ${dir}/socket.ctrl ]`,
+  ]);
   await waitFor(
     'the TPM',
     () => host.sh([...sockets, 'printenv SYSTEMD_TPM2_DEVICE'].join(' && ')),

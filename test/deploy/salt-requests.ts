@@ -13,7 +13,7 @@ export async function startSaltRequests(operator: Operator, master = 'salt-east'
   const config = { ...(await readMasterConfig(operator, master)), ...overrides };
   const { python, options } = await prepareSalt(operator.resolvePath(`asking-${master}`), config);
   const workers = path.join(import.meta.dirname, 'salt_workers.py');
-  const salt = spawn('env', [...operator.enter, python, workers, 'web-1'], {
+  const salt = spawn('env', [...operator.commandPrefix, python, workers, 'web-1'], {
     ...options,
     stdio: ['pipe', 'pipe', 'inherit'],
   });

@@ -27,7 +27,7 @@ const RECOVERY_WAIT = { limitMs: 20_000, everyMs: 250 };
 const OPTIONS = { skip: skipWithoutNodes() || skipWithoutProxy(), timeout: 300_000 };
 
 /** A stand-in for a peer's API. It responds with its own address, and never finishes a response to /held. */
-const PEER = `const [, file, address, port] = process.argv;
+const PEER_SCRIPT = `const [, file, address, port] = process.argv;
 const pem = require('node:fs').readFileSync(file);
 require('node:https').createServer({ key: pem, cert: pem }, (request, response) => {
   request.resume();
@@ -36,7 +36,7 @@ require('node:https').createServer({ key: pem, cert: pem }, (request, response) 
 }).listen(port, address);`;
 
 /** An outside service that does nothing but stay connected. */
-const CLIENT = `const [, servers, caFile] = process.argv;
+const CLIENT_SCRIPT = `const [, servers, caFile] = process.argv;
 require('@nats-io/transport-node').connect({ servers, tls: { caFile }, user: 'shop', pass: 'key' })
   .then(() => console.log('logged in'));`;
 
@@ -55,7 +55,7 @@ async function startPeers(t: TestContext) {
   );
   const site = openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
   return {
-    owned: resources,
+    resources,
     network,
     site,
     caFile: site.secrets.path('ca.crt'),
@@ -91,14 +91,14 @@ test(
   'the proxy aborts requests to a silent peer, including uploads, and keeps those to the other peer',
   OPTIONS,
   async (t) => {
-    const { owned, network, site, caFile, write, start } = await startPeers(t);
+    const { resources, network, site, caFile, write, start } = await startPeers(t);
     for (const number of [2, 3]) {
       const pem = `${await write('proxy', number)}/tls.pem`;
       await start(
         number,
         process.execPath,
         '-e',
-        PEER,
+        PEER_SCRIPT,
         pem,
         network.address(number),
         `${site.ports.proxyPeers}`,
@@ -112,7 +112,7 @@ test(
         ca,
         agent: false,
       });
-      owned.defer(() => void request.destroy());
+      resources.defer(() => void request.destroy());
       request.on('error', () => {});
       if (method === 'GET') request.end();
       else request.write('first part');
@@ -155,7 +155,7 @@ test(
   "the exchange keeps working when a server goes silent, and drops that host's routes and clients",
   OPTIONS,
   async (t) => {
-    const { owned, network, site, caFile, write, start } = await startPeers(t);
+    const { resources, network, site, caFile, write, start } = await startPeers(t);
     const program = (await findNatsServer({ report() {} })).path;
     for (const number of [1, 2, 3])
       await start(number, program, '-c', `${await write('exchange', number)}/nats.conf`);
@@ -182,9 +182,9 @@ test(
       );
     const hasRoute = async () => (await listPeers(site.ports.exchangeRoutes)) !== '';
     await waitFor('the routes', hasRoute, LONG_WAIT);
-    const inbox = owned.use(await waitFor('the exchange', connectApi, LONG_WAIT)).getInbox('shop');
+    const inbox = resources.use(await waitFor('the exchange', connectApi, LONG_WAIT)).getInbox('shop');
     await waitFor('the inbox', () => inbox.prepare('first').then(() => true), LONG_WAIT);
-    const log = await start(1, process.execPath, '-e', CLIENT, survivor, caFile);
+    const log = await start(1, process.execPath, '-e', CLIENT_SCRIPT, survivor, caFile);
     await waitFor('its login', async () => (await readFile(log, 'utf8')).includes('logged in'), LONG_WAIT);
     assert.notEqual(await listPeers(site.ports.exchange), '');
 

@@ -30,9 +30,10 @@ printf t0 | colonnade pillar create password --root --secret`);
 }
 
 /** Counts the hook's runs on a host. */
-export const countHookRuns = async (host: SimulatedHost): Promise<number> => (await readEvents(host)).length;
+export const countHookRuns = async (host: SimulatedHost): Promise<number> =>
+  (await readEventIds(host)).length;
 
-const readEvents = async (host: SimulatedHost): Promise<string[]> =>
+const readEventIds = async (host: SimulatedHost): Promise<string[]> =>
   (await host.sh(`[ ! -e ${EVENT_LOG} ] || cat ${EVENT_LOG}`)).match(/\S+/gu) ?? [];
 
 /**
@@ -86,7 +87,7 @@ export async function runWithTraffic(
     if (password !== null && last) assert.ok(Number(password.slice(1)) >= last.askedMs, 'a stale pillar');
   }
   await writer.assertAllStored();
-  const eventIds = (await Promise.all(site.hosts.all.map(readEvents))).flat();
+  const eventIds = (await Promise.all(site.hosts.all.map(readEventIds))).flat();
   assert.ok(eventIds.length > 0);
   assert.equal(new Set(eventIds).size, eventIds.length, 'a hook ran twice');
   return listFailures(listRequests()).length;

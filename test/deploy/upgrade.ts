@@ -44,7 +44,7 @@ export function testUpgrade(getSite: () => Site): void {
 async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   const { operator } = site;
   const [a, b] = site.hosts.all;
-  const earlier = await listRunningCode(site);
+  const earlier = await listReleaseDirs(site);
   const [ca, token] = await Promise.all(
     ['ca.crt', 'admin-token'].map((name) => readFile(operator.resolvePath(`secrets/${name}`), 'utf8')),
   );
@@ -62,7 +62,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
   assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
   assert.equal(await a.sh('grep -rl colonnade/runtime /etc/colonnade; ls /opt/colonnade/runtime; true'), '');
-  const current = await listRunningCode(site);
+  const current = await listReleaseDirs(site);
   assert.deepEqual([earlier.size, current.size], [1, 1]);
   assert.notDeepEqual(current, earlier);
   await site.waitForSaltPassword('first');
@@ -72,7 +72,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
 }
 
 /** Returns the folders that the services on all hosts run from. */
-async function listRunningCode({ hosts }: Site): Promise<Set<string>> {
+async function listReleaseDirs({ hosts }: Site): Promise<Set<string>> {
   const list = "for pid in $(pgrep -f 'node [l]ib/'); do readlink /proc/$pid/cwd; done";
   const folders = await Promise.all(hosts.all.map((host) => host.sh(list)));
   return new Set(folders.join('').match(/^.+$/gmu));

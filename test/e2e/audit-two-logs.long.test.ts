@@ -18,7 +18,7 @@ import { installRelease, LAST_RELEASE, RELEASES } from '../upgrade/release.ts';
 type Log = 'first' | 'copy';
 type Page = { ids: string[]; cursor: string | null };
 
-const LIMIT = { limitMs: 60_000 };
+const LONG_WAIT = { limitMs: 60_000 };
 const startedAt = new Date().toISOString();
 const resources = new AsyncDisposableStack();
 const sinks = new Map<Log, ServiceProcess>();
@@ -40,11 +40,11 @@ after(() => resources.disposeAsync());
 
 const getLogPath = (log: Log) => path.join(world.dir, log, 'audit.log');
 
-async function startSink(log: Log, version = REPO_ROOT): Promise<void> {
+async function startSink(log: Log, releaseDir = REPO_ROOT): Promise<void> {
   await signal(log, 'SIGTERM');
   const sink = await startService({
     name: 'audit-sink',
-    main: resolveReleaseProgram(version, 'audit-sink'),
+    main: resolveReleaseProgram(releaseDir, 'audit-sink'),
     portVariable: 'OPS_PORT',
     logFile: path.join(world.dir, `${log}.log`),
     env: {
@@ -75,7 +75,11 @@ async function storeRecords(logs: Iterable<Log> = sinks.keys()): Promise<void> {
 }
 
 function waitUntilWritten(log: Log, id: string) {
-  return waitFor(`${id} in the ${log} log`, async () => (await readIds(getLogPath(log))).includes(id), LIMIT);
+  return waitFor(
+    `${id} in the ${log} log`,
+    async () => (await readIds(getLogPath(log))).includes(id),
+    LONG_WAIT,
+  );
 }
 
 async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Page> {
@@ -130,7 +134,7 @@ test('a search uses the copy while the first log is behind, and without the copy
   await waitFor(
     'a complete answer',
     async () => !('complete_until' in toPlainBody(await world.admin.call('GET', '/audit?limit=1'))),
-    LIMIT,
+    LONG_WAIT,
   );
   await storeRecords();
 });

@@ -55,7 +55,7 @@ const PAGE_GROUPS = [
   ],
 ].map((row) => row.map((name) => `${name}.md`));
 
-const withoutMongod = await skipWithoutMongod();
+const mongodSkipReason = await skipWithoutMongod();
 
 /** Starts a new installation with the sample estate, and a shell set up as in docs/pillars/command-line.md. */
 async function openSample(
@@ -88,7 +88,7 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
   test('with additional or stopped servers', async (t) => {
     await using resources = new AsyncDisposableStack();
     const { world, reader } = await openSample(resources);
-    await t.test('salt-box.md', { skip: withoutMongod }, async () => {
+    await t.test('salt-box.md', { skip: mongodSkipReason }, async () => {
       const sourceUrl = `'${(await startSaltBox(resources)).replace('/?', '/saltbox?')}'`;
       await writePrivateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
       await runPageExamples('salt/salt-box.md', {

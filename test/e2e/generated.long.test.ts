@@ -58,7 +58,11 @@ async function send(method: string, url: string, body?: object) {
  * Creates a collection with these members, and a pillar of the same name in it.
  * @returns the pillar's path
  */
-async function share(name: string, outline: object, members: readonly string[]): Promise<string> {
+async function createSharedPillar(
+  name: string,
+  outline: object,
+  members: readonly string[],
+): Promise<string> {
   await write.collection(name);
   for (const id of members) await write.minion('east', id, [name]);
   const { pid } = await send('POST', '/pillars', {
@@ -88,7 +92,7 @@ async function listMinionPillars(id: string, master = 'east') {
 
 test('Redis accepts its clients throughout a rotation, and not after the previous password is dropped', async () => {
   const password = generate({ type: 'password', previous: true, length: 40 });
-  const pillar = await share('cache', { password, token: { '!secret': 'kept' } }, ['cache-1']);
+  const pillar = await createSharedPillar('cache', { password, token: { '!secret': 'kept' } }, ['cache-1']);
   const read = () => fetchValue<{ password: Pair; token: string }>('cache-1', 'cache');
   await using server = await startTestRedis();
   const { host, port } = server;
@@ -133,7 +137,7 @@ test('Redis accepts its clients throughout a rotation, and not after the previou
 });
 
 test('OpenSSH reads a generated key', async () => {
-  await share('backup', generate({ type: 'ssh-key' }), ['backup-1']);
+  await createSharedPillar('backup', generate({ type: 'ssh-key' }), ['backup-1']);
   const pair = await fetchValue<{ private: string; public: string }>('backup-1', 'backup');
   const file = path.join(world.stack.dir, 'id_ed25519');
   await writeFile(file, pair.private, { mode: 0o600 });
@@ -141,10 +145,10 @@ test('OpenSSH reads a generated key', async () => {
 });
 
 const SSHD = '/usr/sbin/sshd';
-const withoutSshd = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
+const sshdSkipReason = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
 
-test('a generated key logs in over SSH, until it is rotated', { skip: withoutSshd }, async () => {
-  const pillar = await share('login', generate({ type: 'ssh-key' }), ['login-1']);
+test('a generated key logs in over SSH, until it is rotated', { skip: sshdSkipReason }, async () => {
+  const pillar = await createSharedPillar('login', generate({ type: 'ssh-key' }), ['login-1']);
   const read = () => fetchValue<{ private: string; public: string }>('login-1', 'login');
   const file = (name: string) => path.join(world.stack.dir, `ssh-${name}`);
   await mkdir('/run/sshd', { recursive: true });
@@ -184,7 +188,7 @@ test('a generated key logs in over SSH, until it is rotated', { skip: withoutSsh
 });
 
 test('a schedule rotates a shared value', async () => {
-  const pillar = await share('often', generate({ type: 'password', every: '1s' }), ['often-1']);
+  const pillar = await createSharedPillar('often', generate({ type: 'password', every: '1s' }), ['often-1']);
   const first = await fetchValue('often-1', 'often');
   await waitFor('the next password', async () => (await fetchValue('often-1', 'often')) !== first, {
     everyMs: 200,
@@ -194,10 +198,11 @@ test('a schedule rotates a shared value', async () => {
 });
 
 test('each minion has its own value, which is rotated, moved and deleted with it', async () => {
-  const pillar = await share('agent', generate({ type: 'password', per: 'minion', previous: true }), [
-    'a-1',
-    'a-2',
-  ]);
+  const pillar = await createSharedPillar(
+    'agent',
+    generate({ type: 'password', per: 'minion', previous: true }),
+    ['a-1', 'a-2'],
+  );
   await waitFor('the worker', async () => (await listMinionPillars('a-2')).length === 1);
   const read = (id: string, master?: string) => fetchValue<Pair>(id, 'agent', master);
   const firstPair = await read('a-1');
@@ -223,7 +228,10 @@ test('each minion has its own value, which is rotated, moved and deleted with it
 });
 
 test('a move keeps a value that only the new master has, and an overridden value is not rotated', async () => {
-  const pillar = await share('late', generate({ type: 'password', per: 'minion' }), ['l-2', 'l-3']);
+  const pillar = await createSharedPillar('late', generate({ type: 'password', per: 'minion' }), [
+    'l-2',
+    'l-3',
+  ]);
   const before = [await fetchValue('l-2', 'late'), await fetchValue('l-3', 'late')];
   const override = await write.pillar(
     { tgt_type: 'minion', master: 'east', minion_id: 'l-2' },
@@ -247,7 +255,7 @@ test('a move keeps a value that only the new master has, and an overridden value
 });
 
 test('the worker generates values for imported minions, but not for an overridden recipe', async () => {
-  await share('probe', generate({ type: 'password', per: 'minion' }), []);
+  await createSharedPillar('probe', generate({ type: 'password', per: 'minion' }), []);
   const records = [
     ...['p-1', 'p-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['probe'] })),
     { kind: 'pillar', tgt_type: 'minion', master: 'east', minion_id: 'p-1', name: 'probe', value: 'mine' },
@@ -289,7 +297,7 @@ test("a new minion's first requests race with the worker, and all get the same c
 
 test('crypto-kms refuses the name of another minion, and the merge and health say so', async () => {
   const recipe = { type: 'certificate', per: 'minion', ca: 'internal', names: ['db-1.example'] };
-  const pillar = await share('db', generate(recipe), ['db-1.example']);
+  const pillar = await createSharedPillar('db', generate(recipe), ['db-1.example']);
   const refused = await trySend('PUT', `${pillar}/outline`, {
     outline: generate({ ...recipe, names: ['nope.org'] }),
   });
@@ -321,7 +329,7 @@ test('crypto-kms refuses the name of another minion, and the merge and health sa
 
 test('a shared certificate is reissued by the write that changes its names', async () => {
   const recipe = (name: string) => generate({ type: 'certificate', ca: 'internal', names: [name] });
-  const pillar = await share('shop', recipe('a.svc.example'), ['shop-1']);
+  const pillar = await createSharedPillar('shop', recipe('a.svc.example'), ['shop-1']);
   await send('PUT', `${pillar}/outline`, { outline: recipe('b.svc.example') });
   const { cert } = await fetchValue<Tls>('shop-1', 'shop');
   assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:b.svc.example');
@@ -342,7 +350,7 @@ async function assertMutualTls(server: Tls, client: Tls): Promise<void> {
 test('two minions keep mutual TLS through a renewal and all three steps of a CA change', async () => {
   await send('POST', '/authorities', { name: 'mesh', hosts: ['east/*'] });
   const recipe = { type: 'certificate', per: 'minion', ca: 'mesh' };
-  const pillar = await share('mesh', generate(recipe), ['left.example', 'right.example']);
+  const pillar = await createSharedPillar('mesh', generate(recipe), ['left.example', 'right.example']);
   const read = async () => ({
     left: await fetchValue<Tls>('left.example', 'mesh'),
     right: await fetchValue<Tls>('right.example', 'mesh'),
@@ -391,7 +399,7 @@ test('two minions keep mutual TLS through a renewal and all three steps of a CA 
 test('the next step of a CA change is refused until every certificate has caught up with the previous one', async () => {
   await send('POST', '/authorities', { name: 'slow', hosts: ['east/*'] });
   const recipe = { type: 'certificate', per: 'minion', ca: 'slow' };
-  const pillar = await share('slow', generate(recipe), ['slow-1']);
+  const pillar = await createSharedPillar('slow', generate(recipe), ['slow-1']);
   await fetchValue('slow-1', 'slow');
   const outline = generate({ ...recipe, names: ['refused.example'] });
   await send('PUT', `${pillar}/outline?force=true`, { outline });
@@ -407,7 +415,7 @@ const fetchExposure = async (query: string) =>
 
 test('a revealed field is exposed until a rotation drops it, and again after a restore', async () => {
   const admin = generate({ type: 'password', previous: true });
-  const pillar = await share('leak', { admin, other: { '!secret': 'unseen' } }, []);
+  const pillar = await createSharedPillar('leak', { admin, other: { '!secret': 'unseen' } }, []);
   const { token } = await send('POST', '/tokens', { sub: 'eve', roles: ['secret-reader'] });
   await createApiClient(world.stack.api.url, String(token)).call('POST', `${pillar}/reveal?field=admin`);
   const listExposed = async () =>
@@ -424,12 +432,12 @@ test('a revealed field is exposed until a rotation drops it, and again after a r
 });
 
 test("exposure, explain and history know a minion's former collections, even after it is deleted", async () => {
-  await share('above', { key: { '!secret': 'one' }, mail: { '!secret-ref': 'used' } }, []);
-  await share('later', { key: { '!secret': 'two' } }, []);
+  await createSharedPillar('above', { key: { '!secret': 'one' }, mail: { '!secret-ref': 'used' } }, []);
+  await createSharedPillar('later', { key: { '!secret': 'two' } }, []);
   for (const name of ['used', 'unused'])
     await send('POST', '/pillars', { tgt_type: 'root', name, hidden: true, outline: { '!secret': name } });
   await write.collection('below', 'above');
-  await share('own', { key: generate({ type: 'password', per: 'minion' }) }, []);
+  await createSharedPillar('own', { key: generate({ type: 'password', per: 'minion' }) }, []);
   await write.minion('east', 'taken', ['below', 'own']);
   await fetchValue('taken', 'own');
   const minionQuery = 'master=east&minion_id=taken';

@@ -35,7 +35,7 @@ type Version = {
 };
 type Sample = { startMs: number; kid: string };
 /** A process that can be told when to die, and is then restarted. */
-type KillableProcess = { process: ServiceProcess; orderFile: string; restarted: Promise<void> };
+type KillableProcess = { process: ServiceProcess; killPointFile: string; restarted: Promise<void> };
 
 describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
   let stack: TestStack;
@@ -50,12 +50,12 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
   let merges = 0;
 
   before(async () => {
-    const ordersDir = resources.use(await tempDir('orders')).path;
-    const getOrderFile = (name: string) => path.join(ordersDir, name);
+    const killPointsDir = resources.use(await tempDir('orders')).path;
+    const getKillPointFile = (name: string) => path.join(killPointsDir, name);
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
-      if (name === 'crypto-kms') return { ...KMS_ENV, ...buildKillableEnv(getOrderFile(name)) };
+      if (name === 'crypto-kms') return { ...KMS_ENV, ...buildKillableEnv(getKillPointFile(name)) };
       if (name !== 'pillar-api') return {};
-      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...buildKillableEnv(getOrderFile(name)) };
+      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...buildKillableEnv(getKillPointFile(name)) };
     };
     stack = resources.use(await startTestStack({ mergers: 2, env }));
     const { dir, secrets, nats, storePath } = stack.stack;
@@ -67,7 +67,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
         logFile: path.join(dir, 'logs', 'crypto-kms-2.log'),
         env: {
           ...KMS_ENV,
-          ...buildKillableEnv(getOrderFile('crypto-kms-2')),
+          ...buildKillableEnv(getKillPointFile('crypto-kms-2')),
           NATS_URL: nats.url,
           NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
           KMS_STATE_DIR: path.join(dir, 'kms'),
@@ -85,7 +85,11 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       'crypto-kms-2': second,
       'pillar-api': api,
     })) {
-      const killable = { process, orderFile: getOrderFile(processName), restarted: Promise.resolve() };
+      const killable = {
+        process,
+        killPointFile: getKillPointFile(processName),
+        restarted: Promise.resolve(),
+      };
       killables.set(processName, killable);
       restartOnExit(killable);
     }
@@ -176,7 +180,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
   async function restart(killable: KillableProcess): Promise<void> {
     const start = async () => {
       // A process that is ordered to die during startup needs one more restart.
-      await clearKillPoint(killable.orderFile);
+      await clearKillPoint(killable.killPointFile);
       await killable.process.restart();
       return true;
     };
@@ -194,8 +198,9 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     sendRequest: () => Promise<unknown>,
     isDone: () => Promise<boolean>,
   ): Promise<void> {
-    const order = { step, when: step % 2 === 1 ? 'before' : 'after', below: stack.stack.dir } as const;
-    for (const name of names) await setKillPoint((killables.get(name) ?? assert.fail(name)).orderFile, order);
+    const killPoint = { step, when: step % 2 === 1 ? 'before' : 'after', below: stack.stack.dir } as const;
+    for (const name of names)
+      await setKillPoint((killables.get(name) ?? assert.fail(name)).killPointFile, killPoint);
     await sendRequest().catch(() => undefined);
     const attempt = async () => {
       if (await isDone()) return true;
@@ -203,8 +208,8 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       return undefined;
     };
     await waitFor(description, attempt, { limitMs: 60_000 });
-    for (const { orderFile, restarted } of killables.values()) {
-      await clearKillPoint(orderFile);
+    for (const { killPointFile, restarted } of killables.values()) {
+      await clearKillPoint(killPointFile);
       await restarted;
     }
     await assertCompleteMerge(description);

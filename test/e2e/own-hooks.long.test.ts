@@ -8,7 +8,7 @@ import { startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const LIMIT = { limitMs: 60_000 };
+const LONG_WAIT = { limitMs: 60_000 };
 /** Well above the number of records written at startup, all of which may be waiting on a busy machine. */
 const BACKLOG = 100;
 
@@ -48,7 +48,11 @@ describe('hooks for real key and audit events', () => {
   const readHookRuns = async () =>
     (await readFile(outputFile, 'utf8').catch(() => '')).split('\n').slice(0, -1);
   const waitForHookRun = (pattern: RegExp) =>
-    waitFor(String(pattern), async () => (await readHookRuns()).find((line) => pattern.test(line)), LIMIT);
+    waitFor(
+      String(pattern),
+      async () => (await readHookRuns()).find((line) => pattern.test(line)),
+      LONG_WAIT,
+    );
 
   test('a key that is rotated manually and becomes active', async () => {
     await world.api.call('POST', '/keys/pillars/rotate');

@@ -55,13 +55,13 @@ test('a refused write names the invalid field', async () => {
   await assert.rejects(put('directive/wrong', invalidDirective), /port must be integer/);
   const { pid } = await put('directive/right', { technique: 'sshd/1' });
   await assert.rejects(createEstateWriter(world.api).update(pid, invalidDirective), /port must be integer/);
-  const load = (name: string, value: unknown) =>
+  const importPillar = (name: string, value: unknown) =>
     world.api.call('POST', '/import?format=json', fromPlain({ kind: 'pillar', ...ROOT, name, value }), {
       'content-type': 'application/x-ndjson',
     });
-  await assert.rejects(load('directive/wrong', invalidDirective), /port must be integer/);
+  await assert.rejects(importPillar('directive/wrong', invalidDirective), /port must be integer/);
   // Simulate an export made before these names were reserved.
-  await load('rule/firewall', { port: 22 });
+  await importPillar('rule/firewall', { port: 22 });
   const { policies } = await callApi('GET', '/explain?master=live&minion_id=web-1');
   assert.equal(policies?.ignored[0]?.name, 'rule/firewall');
 });

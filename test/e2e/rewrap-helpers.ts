@@ -10,9 +10,12 @@ export const OLD_KID = 'pillars-v1';
 export const NEW_KID = 'pillars-v2';
 
 /** Returns the keys of a KMS that encrypts with the new version. With `all`, the old version can still decrypt. */
-export function createRewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' = 'all'): KekProvider {
+export function createRewrapKeys(
+  hexKeys: readonly string[],
+  knownVersions: 'all' | 'new' = 'all',
+): KekProvider {
   const keks = [OLD_KID, NEW_KID].map(
-    (kid, i): Kek => ({ kid, key: createSecretKey(Buffer.from(hex[i] ?? '', 'hex')) }),
+    (kid, i): Kek => ({ kid, key: createSecretKey(Buffer.from(hexKeys[i] ?? '', 'hex')) }),
   );
   const [, active] = keks;
   const decryptionKeks = knownVersions === 'all' ? keks : keks.slice(1);

@@ -24,8 +24,8 @@ const PILLARS = 130;
 const PILLARS_WITH_HISTORY = 40;
 const MIN_COMMITS = 6;
 
-const HEX = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
-const KEYS = createRewrapKeys(HEX);
+const HEX_KEYS = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
+const KEYS = createRewrapKeys(HEX_KEYS);
 const OLD_KEYS: KekProvider = { ...KEYS, active: () => KEYS.find(OLD_KID) ?? assert.fail() };
 const buildAad = (name: string) => pillarAad({ ...rootTarget, name });
 const seal = (name: string, text: string) => encodeTree(zEnc, sealValue(OLD_KEYS, buildAad(name), text));
@@ -73,7 +73,7 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     await using store = await openSqliteStore({ path: path.join(templateDir, 'estate.sqlite') });
     await fill(store);
   }
-  const orderFile = path.join(dir.path, 'order');
+  const killPointFile = path.join(dir.path, 'order');
   const expectedHistory = Array.from({ length: PILLARS_WITH_HISTORY }, (_, i) => [
     `first of s${i}`,
     `second of s${i}`,
@@ -85,9 +85,9 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     const file = path.join(folder, 'estate.sqlite');
     await using merger = await openSqliteReader({ path: file });
     const ticks = await mergeOnce(merger, KEYS);
-    const order = JSON.stringify({ step, when, below: folder });
+    const killPoint = JSON.stringify({ step, when, below: folder });
     let isOver = false;
-    const running = runKillable(program, orderFile, [order, file, ...HEX]).finally(() => {
+    const running = runKillable(program, killPointFile, [killPoint, file, ...HEX_KEYS]).finally(() => {
       isOver = true;
     });
     do {
@@ -101,7 +101,7 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     assert.deepEqual(await mergeOnce(merger, KEYS), ticks, `${when} ${step}: no pillar has changed`);
     assert.deepEqual(await decryptHistory(store, KEYS), expectedHistory);
     await rewrapAndClose(store, KEYS);
-    const newKeyOnly = createRewrapKeys(HEX, 'new');
+    const newKeyOnly = createRewrapKeys(HEX_KEYS, 'new');
     assert.deepEqual(await mergeOnce(merger, newKeyOnly), ticks);
     assert.deepEqual(await decryptHistory(store, newKeyOnly), expectedHistory);
     assert.deepEqual([...(await store.countKeyUse()).keys()], [NEW_KID]);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { exchangeUser } from '@colonnade/bus';
+import { deriveExchangeUserKey } from '@colonnade/bus';
 import { type ServiceProcess, type Stack, startService } from '@colonnade/embedded';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { REPO_ROOT, resolveReleaseProgram } from '../faults/cluster/replicas.ts';
@@ -36,7 +36,7 @@ export function startDeliverer(
 /** Connects to the account that holds the inboxes, as pillar-api does. */
 export async function connectToInboxes(stack: Stack): Promise<NatsConnection> {
   const key = (await readFile(getKeyFile(stack), 'utf8')).trim();
-  const authenticator = nkeyAuthenticator(exchangeUser(key, 'EXCHANGE').getSeed());
+  const authenticator = nkeyAuthenticator(deriveExchangeUserKey(key, 'EXCHANGE').getSeed());
   return await connect({ servers: getExchangeUrl(stack), authenticator });
 }
 

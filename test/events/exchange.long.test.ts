@@ -594,7 +594,7 @@ test('a subscriber to pillars is told about imports, and about collections that 
   const estate = createEstateWriter(world.api);
   const move = async (id: string, parent_id: string) =>
     assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, IF_EXISTS)).status, 200);
-  const load = async (...records: object[]) => {
+  const importRecords = async (...records: object[]) => {
     const lines = records.map((record) => JSON.stringify(record)).join('\n');
     const response = await admin('POST /import', lines, { 'content-type': 'application/x-ndjson' });
     assert.equal(response.status, 200, response.text);
@@ -615,14 +615,14 @@ test('a subscriber to pillars is told about imports, and about collections that 
     Array.from({ length: 20 }, (_, i) => buildNote(`n${i}`)),
   );
   await eventually('a full inbox', async () => (await fetchSubscription('keeper')).is_full);
-  await load(pillar({ tgt_type: 'root' }));
-  await load(pillar(toCollectionTarget('bag')), pillar(toCollectionTarget('theirs')));
+  await importRecords(pillar({ tgt_type: 'root' }));
+  await importRecords(pillar(toCollectionTarget('bag')), pillar(toCollectionTarget('theirs')));
   await move('box', 'shelf');
   await move('box', 'theirs');
   await estate.pillar(toCollectionTarget('bag'), 'while_away', 1n);
-  await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'ours' });
+  await importRecords({ kind: 'collection', id: 'box', name: 'box', parent_id: 'ours' });
   await estate.pillar(toCollectionTarget('bag'), 'back', 1n);
-  await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'theirs' });
+  await importRecords({ kind: 'collection', id: 'box', name: 'box', parent_id: 'theirs' });
   const receivedEvents = (await host.receive(25)).slice(20);
   assert.deepEqual(
     receivedEvents.map(({ type }) => type.split('.').slice(1, 3).join('.')),

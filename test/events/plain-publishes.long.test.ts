@@ -83,12 +83,12 @@ soakTest('a burst that arrives just before pillar-api stops is still stored', as
 
 test('a larger burst arrives whole under the default rate', async () => {
   await using fast = await startTestStack({ exchangePort: 0 });
-  const outside = createExchangeTestClient(fast.stack);
-  const host = await outside.register('bulk', {
+  const exchangeClient = createExchangeTestClient(fast.stack);
+  const host = await exchangeClient.register('bulk', {
     types: [{ type: 'order' }],
     subscription: { events: ['bulk:*'] },
   });
   await publishPlainly(host, buildOrders(2000));
-  const countWaiting = async () => (await outside.admin('GET /services/bulk/subscription')).waiting;
+  const countWaiting = async () => (await exchangeClient.admin('GET /services/bulk/subscription')).waiting;
   await eventually('every event', async () => (await countWaiting()) === 2000);
 });

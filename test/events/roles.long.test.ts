@@ -50,8 +50,8 @@ test('the api role accepts events only over HTTP and delivers none, which health
 
 test('the events role accepts, counts and delivers events, and serves nothing else', async () => {
   await using api = await startDeliverer(stack, { API_ROLE: 'events', AUDIT_POLICY_FILE: POLICY });
-  const outside = createExchangeTestClient({ ...stack, api });
-  const call = outside.withToken(shop.token);
+  const exchangeClient = createExchangeTestClient({ ...stack, api });
+  const call = exchangeClient.withToken(shop.token);
   await eventually('all groups', async () => (await sumSeries(api, 'delivery_groups')) === 8);
   for (let batch = 0; batch < 20; batch += 1) {
     const { status, text } = await call(
@@ -70,7 +70,7 @@ test('the events role accepts, counts and delivers events, and serves nothing el
 
   assert.equal(await sumSeries(api, 'events_published_total{publisher="shop"'), 2001);
   assert.equal(await sumSeries(api, 'events_refused_total{publisher="shop",reason="unprocessable"'), 3);
-  const { status, detail } = await outside.admin('GET /masters');
+  const { status, detail } = await exchangeClient.admin('GET /masters');
   assert.equal(status, 404);
   assert.match(detail, /API_ROLE=events/u);
   await eventually('the problem to end', async () => !(await isUndelivered()));

@@ -29,14 +29,14 @@ async function startFixture(resources: AsyncDisposableStack) {
   const { stack } = resources.use(
     await startTestStack({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
   );
-  const outside = createExchangeTestClient(stack);
+  const exchangeClient = createExchangeTestClient(stack);
   const nats = resources.use(await connectToInboxes(stack));
-  await outside.withStreams('provisioner', (streams) =>
+  await exchangeClient.withStreams('provisioner', (streams) =>
     streams.update('EVENTS_EXTERNAL', { max_bytes: 64 * 1024 }),
   );
-  const shop = await outside.register('shop', { types: [{ type: 'note' }, { type: 'other' }] });
+  const shop = await exchangeClient.register('shop', { types: [{ type: 'note' }, { type: 'other' }] });
   const subscribe = (id: string, pattern: string) =>
-    outside.admin('POST /services', { id, types: [], subscription: { events: [pattern] } });
+    exchangeClient.admin('POST /services', { id, types: [], subscription: { events: [pattern] } });
   for (const id of READERS) await subscribe(id, 'shop:note');
   for (const id of ['fickle', 'bystander']) await subscribe(id, 'shop:other');
   const sent: string[] = [];
@@ -63,7 +63,7 @@ async function startFixture(resources: AsyncDisposableStack) {
   const waitForEvent = (id: string, event: string) =>
     eventually(`${event} in the inbox of ${id}`, async () => (await readInbox(id)).includes(event));
   return {
-    ...outside,
+    ...exchangeClient,
     stack,
     sent,
     publish,

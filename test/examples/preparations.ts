@@ -25,7 +25,7 @@ const SET_DEFAULTS = 'c template defaults deploy --values values.yaml';
 const DELETE_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
 const DELETE_REPOSITORIES = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
 const PROTECT = 'c protection set prod --collection prod --approver lead --approver deputy';
-const writeProtectedPillar = (flag: string) =>
+const buildProtectedWrite = (flag: string) =>
   `c pillar create ntp --collection prod --value one --${flag} --reason Why`;
 const NEWEST_PROPOSAL = `ID=$(c proposal list | jq -r '.items[0].id')`;
 const AS_LEAD = 'COLONNADE_TOKEN_FILE=lead/token';
@@ -93,8 +93,8 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
     'c review enable; c collection create prod; c token create lead --role viewer --save lead',
   ],
   [/^(?:protection (?!set)|proposal)/u, PROTECT],
-  [/^proposal (?:get|approve|apply|close)/u, `${writeProtectedPillar('propose')} || :; ${NEWEST_PROPOSAL}`],
-  [/^proposal acknowledge/u, `${writeProtectedPillar('emergency')}; ${NEWEST_PROPOSAL}`],
+  [/^proposal (?:get|approve|apply|close)/u, `${buildProtectedWrite('propose')} || :; ${NEWEST_PROPOSAL}`],
+  [/^proposal acknowledge/u, `${buildProtectedWrite('emergency')}; ${NEWEST_PROPOSAL}`],
   [/^proposal apply/u, `${AS_LEAD} c proposal approve $ID -y`],
   [/^proposal (?:approve|acknowledge)/u, `export ${AS_LEAD}`],
   [

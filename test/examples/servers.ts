@@ -114,6 +114,6 @@ export async function addKubernetes(
   const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
   resources.use(await startRotator(await writeRestrictedKubeconfig(kube, dir), bus));
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
-  await cluster.apply('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
+  await cluster.createIngress('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
   await cluster.waitForCondition('common-tls', 'Ready', 'True Rotated');
 }

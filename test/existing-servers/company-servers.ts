@@ -14,7 +14,7 @@ import { findTestServer, startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /** Starts NATS in operator mode, with client certificates, account limits and the default max_payload. */
-export async function startCompanyNats(dir: string, owner: AsyncDisposableStack) {
+export async function startCompanyNats(dir: string, resources: AsyncDisposableStack) {
   const ca = await createTestAuthority(dir, 'company');
   const serverCert = await ca.issue('nats');
   const client = await ca.issue('client');
@@ -23,7 +23,7 @@ export async function startCompanyNats(dir: string, owner: AsyncDisposableStack)
 max_control_line: 16384
 tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }
 `;
-  const server = owner.use(await startTestNats({ configText }));
+  const server = resources.use(await startTestNats({ configText }));
   const url = `tls://localhost:${server.port}`;
   const tls = { caFile: ca.certFile, ...client };
   const authenticator = credsAuthenticator(Buffer.from(operator.issueCreds('shop')));
@@ -57,7 +57,7 @@ tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca
   };
 }
 
-export async function startCompanyRedis(dir: string, owner: AsyncDisposableStack) {
+export async function startCompanyRedis(dir: string, resources: AsyncDisposableStack) {
   const { path: command } = await findTestServer('redis');
   const port = await findFreePort();
   const file = path.join(dir, 'redis.conf');
@@ -76,9 +76,9 @@ ${getExtraRedisSettings(await runCommand(command, ['--version'])).join('\n')}
 `,
   );
   const start = () => startChild({ command, args: [file], logFile });
-  owner.use(superviseServer(await start(), logFile, start));
+  resources.use(superviseServer(await start(), logFile, start));
   await waitFor('Redis', async () => (await readFile(logFile, 'utf8')).includes('Ready to accept'));
-  const admin = owner.adopt(new Redis({ host: '127.0.0.1', port, password: 'company' }), (client) =>
+  const admin = resources.adopt(new Redis({ host: '127.0.0.1', port, password: 'company' }), (client) =>
     client.disconnect(),
   );
   await admin.hset('shop:cart', 'total', '42');
@@ -94,11 +94,11 @@ ${getExtraRedisSettings(await runCommand(command, ['--version'])).join('\n')}
   };
 }
 
-export async function startCompanyMongo(owner: AsyncDisposableStack) {
-  const { url } = owner.use(await startReplicaSet({ members: 1, auth: () => true }));
+export async function startCompanyMongo(resources: AsyncDisposableStack) {
+  const { url } = resources.use(await startReplicaSet({ members: 1, auth: () => true }));
   await using bootstrapClient = new MongoClient(url);
   await bootstrapClient.db('admin').command({ createUser: 'dba', pwd: 'company', roles: ['root'] });
-  const admin = owner.use(new MongoClient(url, { auth: { username: 'dba', password: 'company' } }));
+  const admin = resources.use(new MongoClient(url, { auth: { username: 'dba', password: 'company' } }));
   const pillars = admin.db('shop').collection('pillars');
   await pillars.insertOne({ material: 'marble', price: 42 });
   return {

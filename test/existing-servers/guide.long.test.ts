@@ -28,8 +28,8 @@ const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 test("Colonnade runs on a company's servers, next to another application", {
   skip: await skipWithoutMongod(),
 }, async (t) => {
-  await using owner = new AsyncDisposableStack();
-  const dir = owner.use(await tempDir('existing')).path;
+  await using resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('existing')).path;
   const resolvePath = (name: string) => path.join(dir, name);
   const save = (name: string, content: string | Buffer) =>
     writeFile(resolvePath(name), content, { mode: 0o600 });
@@ -40,23 +40,23 @@ test("Colonnade runs on a company's servers, next to another application", {
   const provision = createRunner(getProgramPath('provision'));
   const colonnade = createRunner(getCliPath());
 
-  const nats = await startCompanyNats(dir, owner);
-  const redis = await startCompanyRedis(dir, owner);
-  const mongo = await startCompanyMongo(owner);
+  const nats = await startCompanyNats(dir, resources);
+  const redis = await startCompanyRedis(dir, resources);
+  const mongo = await startCompanyMongo(resources);
   const readShop = () => Promise.all([nats.readShop(), redis.readShop(), mongo.readShop()]);
   const shopBefore = await readShop();
 
   const permissions: Record<string, NatsUserPermissions> = JSON.parse(await provision('nats-permissions'));
   for (const [user, userPermissions] of Object.entries(permissions))
     await save(`${user}.creds`, nats.issueCreds(user, userPermissions));
-  const natsEnv = (user: string): Env => ({
+  const buildNatsEnv = (user: string): Env => ({
     NATS_URL: nats.url,
     NATS_NKEY_SEED_FILE: resolvePath(`${user}.creds`),
     NATS_CA_FILE: nats.tls.caFile,
     NATS_CERT_FILE: nats.tls.certFile,
     NATS_KEY_FILE: nats.tls.keyFile,
   });
-  const provisionStreams = (env: Env) => provision('streams', { ...natsEnv('provisioner'), ...env });
+  const provisionStreams = (env: Env) => provision('streams', { ...buildNatsEnv('provisioner'), ...env });
 
   await t.test('provisioning says what is missing', async () => {
     await assert.rejects(
@@ -76,7 +76,7 @@ test("Colonnade runs on a company's servers, next to another application", {
 
   await colonnade('bus exchange --dir nats');
   const configText = await readFile(resolvePath('nats/exchange-accounts.conf'), 'utf8');
-  const exchange = owner.use(await startTestNats({ configText }));
+  const exchange = resources.use(await startTestNats({ configText }));
 
   const password = randomBytes(24).toString('hex');
   await save('password', password);
@@ -96,7 +96,7 @@ test("Colonnade runs on a company's servers, next to another application", {
   const services: ServiceProcess[] = [];
   for (const name of SERVICES) {
     const env = {
-      ...natsEnv(name),
+      ...buildNatsEnv(name),
       ...buildStoreEnv({ url: `${mongo.url}&authSource=colonnade`, user: name, password }, 'colonnade'),
       HTTP_HOST: '127.0.0.1',
       REQUEST_BUDGET_MS: '30000',
@@ -114,7 +114,7 @@ test("Colonnade runs on a company's servers, next to another application", {
     };
     const portVariable = name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT';
     services.push(
-      owner.use(await startService({ name, env, portVariable, logFile: resolvePath(`${name}.log`) })),
+      resources.use(await startService({ name, env, portVariable, logFile: resolvePath(`${name}.log`) })),
     );
   }
   await waitUntilReady(services);
@@ -123,7 +123,7 @@ test("Colonnade runs on a company's servers, next to another application", {
   const api = createApiClient(url, token);
   const operator = {
     ...Object.fromEntries(
-      Object.entries(natsEnv('operator')).map(([name, value]) => [
+      Object.entries(buildNatsEnv('operator')).map(([name, value]) => [
         `COLONNADE_${name.replace('_SEED', '')}`,
         value,
       ]),
@@ -134,7 +134,9 @@ test("Colonnade runs on a company's servers, next to another application", {
   const master = await registerMaster(api, 'east', []);
   await redis.addUser([master.redisUser, ...master.redisAclRules]);
   const login = { username: master.redisUser, password: master.redisPassword, token: master.token };
-  const bridge = owner.use(connectBridge({ host: '127.0.0.1', port: redis.port, master: 'east', ...login }));
+  const bridge = resources.use(
+    connectBridge({ host: '127.0.0.1', port: redis.port, master: 'east', ...login }),
+  );
   const requestPillar = () => bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' });
   const readPillar = () =>
     waitFor(

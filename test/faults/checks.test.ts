@@ -18,7 +18,7 @@ import { createHistory, type RegisterOperation, type RunHistory, recordAttempt }
 import { watchForCrash } from './inject.ts';
 import { buildCanary, buildRegisterValue, REGISTERS } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
-import { requestPillar } from './workload/master.ts';
+import { requestAndRecordPillar } from './workload/master.ts';
 
 /**
  * Runs the checks on made-up histories. They must detect each kind of violation, and report nothing for a correct
@@ -113,18 +113,18 @@ const buildCompletePillar = (): Record<string, Value> =>
 
 async function recordReply(reply: BridgeReply | Error): Promise<RunHistory> {
   const history = createHistory();
-  const ask = async () => {
+  const requestPillar = async () => {
     if (reply instanceof Error) throw reply;
     return reply;
   };
   const stop = new AbortController().signal;
-  await requestPillar(
+  await requestAndRecordPillar(
     {
       client: 1,
       master: 'm1',
       ttlMs: 2000,
       random: createRandom(1),
-      ask,
+      requestPillar,
       history,
       canary: CANARY,
       stop,

@@ -63,7 +63,7 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
   await waitUntilAllSucceed();
 
   await t.test('leaves the requests to the other while it cannot reach NATS, and then returns', async () => {
-    const [link] = host.linksTo('nats');
+    const [link] = host.getLinksTo('nats');
     link?.cut();
     using _healed = { [Symbol.dispose]: () => link?.heal() };
     await waitUntilAllSucceed();

@@ -138,7 +138,7 @@ test('detects a missing audit record, a duplicate record, and a gap in the journ
   for (const file of [rotated, log]) await writeFile(file, `${line}\n`);
   const history = createHistory();
   for (const auditId of ['a', 'b'])
-    history.recorded.push({ auditId, stages: ['RequestReceived'], what: 'a write' });
+    history.auditedRequests.push({ auditId, stages: ['RequestReceived'], description: 'a write' });
   history.merges.push({ client: 1, minion: 'm1/web', call: 0, return: 1, clock: 1, seen: new Map() });
   await checkAuditRecords(history, log);
   await writeFile(`${rotated}.chain`, '{}\ne 1 0 0 x\n');

@@ -36,7 +36,7 @@ export type ObservedMerge = {
 };
 
 /** An HTTP request whose response guarantees that these stages are in the audit log. */
-export type AuditedRequest = { auditId: string; stages: readonly string[]; what: string };
+export type AuditedRequest = { auditId: string; stages: readonly string[]; description: string };
 
 export type InvariantViolation = {
   /** A fixed label for the promise that was broken. */
@@ -54,32 +54,32 @@ export type HealthSample = { call: number; return: number; problems: readonly st
 export type RunHistory = {
   operations: RegisterOperation[];
   merges: ObservedMerge[];
-  recorded: AuditedRequest[];
+  auditedRequests: AuditedRequest[];
   /** The number of error responses by code, from both the bridge and HTTP. */
   refusals: Map<string, number>;
   outages: Outage[];
   health: HealthSample[];
   violations: InvariantViolation[];
   /** The times at which NATS was stopped, in milliseconds since the epoch. */
-  natsEndedAtMs: number[];
+  natsStoppedAtMs: number[];
   /** The secret stored under each pid, if a response revealed it. */
-  secretOf: Map<string, ValueId>;
+  secretsByPid: Map<string, ValueId>;
   /** The register of every pid that appeared in a response. */
-  keyOf: Map<string, string>;
+  keysByPid: Map<string, string>;
 };
 
 export function createHistory(): RunHistory {
   return {
     operations: [],
     merges: [],
-    recorded: [],
+    auditedRequests: [],
     refusals: new Map(),
     outages: [],
     health: [],
     violations: [],
-    natsEndedAtMs: [],
-    secretOf: new Map(),
-    keyOf: new Map(),
+    natsStoppedAtMs: [],
+    secretsByPid: new Map(),
+    keysByPid: new Map(),
   };
 }
 

@@ -91,7 +91,7 @@ async function injectFault(
     await delay(ms);
     return await part.kill('SIGCONT');
   }
-  if (target.startsWith('nats')) history.natsEndedAtMs.push(Date.now());
+  if (target.startsWith('nats')) history.natsStoppedAtMs.push(Date.now());
   if (kind === 'kill') {
     await part.kill('SIGKILL');
     await delay(ms);
@@ -124,7 +124,7 @@ async function failOver(
   const findLeader = requireTarget(system.leaders, target);
   const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION_WAIT);
   const isKilled = kind === 'kill-leader';
-  if (isKilled && target === 'nats') history.natsEndedAtMs.push(Date.now());
+  if (isKilled && target === 'nats') history.natsStoppedAtMs.push(Date.now());
   await leader.kill(isKilled ? 'SIGKILL' : 'SIGSTOP');
   const isReplaced = async () => ((await findLeader(leader)) ?? leader) !== leader;
   await waitFor(`another leader of ${target}`, isReplaced, ELECTION_WAIT).catch((error: Error) =>

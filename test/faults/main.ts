@@ -10,7 +10,7 @@ import { type FaultRunResult, runFaults } from './run.ts';
 /** The maximum number of violations to print. */
 const MAX_PRINTED_VIOLATIONS = 40;
 
-function formatOutcome({
+function formatResult({
   faults,
   faultsByKind,
   operations,
@@ -46,15 +46,15 @@ async function main(args: readonly string[]): Promise<void> {
   const rerunCommand = `npm run faults -- --seed ${options.seed} --faults ${options.faults} ${targetFlag}`;
   const keepLogsIn = path.join('.colonnade', `faults-${options.seed}`);
   report(`seed ${options.seed}`);
-  const outcome = await runFaults({ ...options, report, keepLogsIn }).catch((error) => {
+  const result = await runFaults({ ...options, report, keepLogsIn }).catch((error) => {
     process.stderr.write(`to repeat this run: ${rerunCommand}\n`);
     throw error;
   });
-  const { evidence: _, ...summary } = outcome;
+  const { evidence: _, ...summary } = result;
   process.stdout.write(
-    options.json ? `${JSON.stringify(summary, undefined, 2)}\n` : `${formatOutcome(outcome)}\n`,
+    options.json ? `${JSON.stringify(summary, undefined, 2)}\n` : `${formatResult(result)}\n`,
   );
-  if (outcome.violations.length === 0) return;
+  if (result.violations.length === 0) return;
   process.stderr.write(`to repeat this run: ${rerunCommand}\n`);
   process.exitCode = 1;
 }

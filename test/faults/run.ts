@@ -17,7 +17,7 @@ import { type ObservedSystem, type StoreKind, type SystemUnderTest, startSystem 
 import { runBackgroundClient } from './workload/background-clients.ts';
 import { buildCanary, MASTERS, MINIONS, seedEstate } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
-import { type MasterOptions, requestPillar, runMaster } from './workload/master.ts';
+import { type MasterOptions, requestAndRecordPillar, runMaster } from './workload/master.ts';
 import { runWriter } from './workload/writer.ts';
 
 export type FaultRunOptions = {
@@ -67,22 +67,22 @@ const RECOVER_EVERY = 8;
 export async function runFaults(options: FaultRunOptions): Promise<FaultRunResult> {
   const startedMs = performance.now();
   const { seed, store, report } = options;
-  await using owner = new AsyncDisposableStack();
-  const system = await (options.cluster ? startCluster(owner) : startSystem(store, owner));
+  await using resources = new AsyncDisposableStack();
+  const system = await (options.cluster ? startCluster(resources) : startSystem(store, resources));
   report(`${[...system.parts.keys()].join(', ')}; links ${[...system.links.keys()].join(', ')}`);
   const history = createHistory();
   const canary = buildCanary(randomInt(2 ** 31));
   for (const [name, part] of system.parts) watchForCrash(name, part, history);
   let isChecked = false;
-  owner.defer(async () => {
+  resources.defer(async () => {
     if (!isChecked || history.violations.length > 0) await saveLogs(system, options);
   });
   const pauseMs = options.pauseMs ?? (options.cluster ? CLUSTER_PAUSE_MS : undefined);
   const pace = pauseMs === undefined ? {} : { pauseMs };
   const clients = await startClients(system, history, { seed, canary, ttlMs: 2000, ...pace });
-  owner.defer(clients.stop);
+  resources.defer(clients.stop);
   const stopWatching = startWatching(system, history);
-  owner.defer(stopWatching);
+  resources.defer(stopWatching);
   const injectionStats = await runFaultPlan(options, system, history, clients.probe);
   await Promise.all([clients.stop(), stopWatching()]);
   report('faults done; checking');
@@ -159,7 +159,7 @@ export async function startClients(
     ...nextClient(),
     ttlMs,
     master: MASTERS[index] as string,
-    ask: (bridges[index] as (typeof bridges)[number]).requestPillar,
+    requestPillar: (bridges[index] as (typeof bridges)[number]).requestPillar,
   });
   const requesters = MASTERS.flatMap((_, index) =>
     Array.from({ length: REQUESTERS_PER_MASTER }, () => runMaster(buildMasterOptions(index))),
@@ -171,7 +171,9 @@ export async function startClients(
   return {
     /** Returns true if every minion gets its pillar and the API responds. */
     async probe(): Promise<boolean> {
-      const merged = await Promise.all(probes.map(({ minion, options }) => requestPillar(options, minion)));
+      const merged = await Promise.all(
+        probes.map(({ minion, options }) => requestAndRecordPillar(options, minion)),
+      );
       return merged.every(Boolean) && (await send('GET', '/masters')).outcome === 'ok';
     },
     async stop(): Promise<void> {

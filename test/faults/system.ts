@@ -81,27 +81,30 @@ export const ELECTION_TIMEOUT_MS = 2000;
 
 /**
  * Starts one NATS, one Redis, two mergers and one of each other service.
- * @param owner takes ownership of all resources, including those opened later
+ * @param resources takes ownership of all resources, including those opened later
  */
-export async function startSystem(store: StoreKind, owner: AsyncDisposableStack): Promise<SystemUnderTest> {
-  const dir = owner.use(await tempDir('faults')).path;
+export async function startSystem(
+  store: StoreKind,
+  resources: AsyncDisposableStack,
+): Promise<SystemUnderTest> {
+  const dir = resources.use(await tempDir('faults')).path;
   const tmpDir = path.join(dir, 'tmp');
   await mkdir(tmpDir);
   const mongo =
     store === 'mongo'
-      ? owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }))
+      ? resources.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }))
       : undefined;
   const links = new Map<string, ProxyLink>();
   const ensureLink = async (name: string, port: number): Promise<ProxyLink> => {
     const existing = links.get(name);
     if (existing !== undefined) return existing;
-    const link = owner.use(await openProxyLink(port));
+    const link = resources.use(await openProxyLink(port));
     links.set(name, link);
     return link;
   };
   const env = createEnv(tmpDir, mongo, ensureLink);
-  const receiver = await startAuditReceiver(owner);
-  const stack = owner.use(
+  const receiver = await startAuditReceiver(resources);
+  const stack = resources.use(
     await startStack({
       dir: path.join(dir, 'stack'),
       report: () => {},
@@ -114,7 +117,7 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
     }),
   );
   const observer = await addNatsObserver(stack);
-  owner.defer(() => observer.close());
+  resources.defer(() => observer.close());
   const services = [stack.kms, stack.sink, stack.hooks, stack.api, ...stack.mergers];
   await waitUntilReady(services);
   const apiLink = await ensureLink('operator-api', Number(new URL(stack.api.url).port));
@@ -132,7 +135,7 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
     await createMasterRedisUser(stack.redis, credentials);
     const { port } = await ensureLink(`${id}-redis`, stack.redis.port);
     const { redisUser: username, redisPassword: password, master, token } = credentials;
-    return owner.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
+    return resources.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
   };
   const guarded = await createGuardedMinion(directApi, await addMaster(GUARDED_MASTER), stack.hooksDir);
   const obstacles = new Map<string, Obstacle>([

@@ -23,8 +23,8 @@ function findUnreportedLosses(text: string): string[] {
   return [...counters].flatMap(([, variable, name = '', help]) => {
     if (!LOSS.test(`${name} ${help}`) || name in HARMLESS) return [];
     // Each function of a service's telemetry starts at this indentation.
-    const users = text.split(/^ {4}(?=\w+[(:])/mu).filter((body) => body.includes(`${variable}.inc(`));
-    return users.some((body) => /\.recordDrops\(/u.test(body)) ? [] : [name];
+    const callers = text.split(/^ {4}(?=\w+[(:])/mu).filter((body) => body.includes(`${variable}.inc(`));
+    return callers.some((body) => /\.recordDrops\(/u.test(body)) ? [] : [name];
   });
 }
 

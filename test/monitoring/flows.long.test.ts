@@ -19,7 +19,7 @@ import { waitFor } from '../support/wait-for.ts';
 
 const run = promisify(execFile);
 const ALERTS = path.join(import.meta.dirname, '../../infra/monitoring/alerts.yaml');
-const withoutPromtool =
+const promtoolSkipReason =
   findOnPath('promtool', process.env).length === 0 && 'install promtool, which comes with Prometheus';
 
 const resources = new AsyncDisposableStack();
@@ -115,7 +115,7 @@ describe('flows', { concurrency: true }, () => {
       assert.match(stderr, withError);
       assert.equal(code, 8);
     });
-    await t.test('Prometheus alerts', { skip: withoutPromtool }, async () => {
+    await t.test('Prometheus alerts', { skip: promtoolSkipReason }, async () => {
       await waitUntilPasses('the alert', () => fetchProblemText().then(() => assertWebhookAlerts(1)));
     });
     await using browser = browserSkipReason ? undefined : await launchBrowser();
@@ -132,7 +132,7 @@ describe('flows', { concurrency: true }, () => {
     );
     await waitUntilCleared(/webhook/u);
     await waitUntilPasses('status to clear', async () => assert.doesNotMatch(await readStatus(), problem));
-    await t.test('the alert ends', { skip: withoutPromtool }, async () => {
+    await t.test('the alert ends', { skip: promtoolSkipReason }, async () => {
       await waitUntilPasses('no alert', () => fetchProblemText().then(() => assertWebhookAlerts(0)));
     });
     await t.test('the console clears', { skip: browserSkipReason }, async () => {

@@ -92,11 +92,10 @@ const login = { servers: stack.nats.url, nkeySeed: getNkeySeed('provisioner'), n
 const provisioner = resources.use(await connectBus({ ...login, user: 'provisioner' }));
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
-const {
-  fetchProblemText,
-  waitForFinding,
-  fetchWarningText: readWarnings,
-} = createHealthClient(stack.api.url, stack.secrets.adminToken);
+const { fetchProblemText, waitForFinding, fetchWarningText } = createHealthClient(
+  stack.api.url,
+  stack.secrets.adminToken,
+);
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitUntilCleared = (line: RegExp) =>
@@ -154,7 +153,7 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   {
     await using _filling = await shrinkStream('EVENTS_EXTERNAL', 0.18);
     await waitUntilPasses('an early warning', async () => {
-      assert.match(await readWarnings(), /subscriber away is behind.* 1\d% .*subscription delete away/u);
+      assert.match(await fetchWarningText(), /subscriber away is behind.* 1\d% .*subscription delete away/u);
     });
   }
   await using _full = await shrinkStream('EVENTS_EXTERNAL', 0.9);

@@ -56,7 +56,7 @@ const runUntilSuccess = (host: string, step?: Step) =>
   waitUntilPasses(`an answer for ${host}`, async () =>
     assert.equal((await run(host, step)).error, undefined),
   );
-const keyFile = (host: string, id = '') => path.join(dir, host, 'minions', id);
+const getKeyPath = (host: string, id = '') => path.join(dir, host, 'minions', id);
 const clearMarks = (host: string) =>
   rm(path.join(dir, host, 'colonnade-marks'), { recursive: true, force: true });
 const fetchMinion = (id: string) => sendOk(admin, `GET /masters/lab/minions/${id}`);
@@ -83,10 +83,10 @@ async function advanceMinutes(minutes: number): Promise<void> {
 }
 
 for (const host of ['a', 'b']) {
-  await mkdir(keyFile(host), { recursive: true });
+  await mkdir(getKeyPath(host), { recursive: true });
   // The other keys fill several pages, and Colonnade would not accept the last one's ID.
   for (const id of [...MINIONS, ...Array.from({ length: 600 }, (_, i) => `nöde-${i}`), 'x:y'])
-    await writeFile(keyFile(host, id), `key of ${id}\n`);
+    await writeFile(getKeyPath(host, id), `key of ${id}\n`);
 }
 for (const id of [...MINIONS, 'ssh-host']) await estate.minion('lab', id, []);
 await estate.minion('other', 'old', []);
@@ -100,17 +100,17 @@ const minionSecret = await estate.pillar(
 test('a minion is gone once both hosts lack its key, and an empty folder proves nothing', async () => {
   await refreshAll();
   for (const host of ['a', 'b']) await runUntilSuccess(host);
-  await rm(keyFile('a', 'old'));
+  await rm(getKeyPath('a', 'old'));
   await runUntilSuccess('a');
   assert.deepEqual(await list('gone=true'), []);
 
-  await rm(keyFile('b'), { recursive: true });
-  await mkdir(keyFile('b'));
+  await rm(getKeyPath('b'), { recursive: true });
+  await mkdir(getKeyPath('b'));
   await runUntilSuccess('b');
   assert.deepEqual(await list('gone=true'), []);
   await waitForWarning(/lab lists no Salt keys on b@.*there are no accepted keys/u);
 
-  for (const id of ['db', 'web']) await writeFile(keyFile('b', id), `key of ${id}\r\n`);
+  for (const id of ['db', 'web']) await writeFile(getKeyPath('b', id), `key of ${id}\r\n`);
   await runUntilSuccess('b');
   assert.deepEqual([await list('gone=true'), await list('rekeyed=true')], [['old'], []]);
   await waitUntilListed('state=current', MINIONS);
@@ -126,7 +126,7 @@ test('only a request with an accepted key brings it back, and a new key warns un
   );
   assert.equal((await fetchMinion('old')).key_gone_since, before.key_gone_since);
 
-  await writeFile(keyFile('a', 'old'), 'the key of another machine');
+  await writeFile(getKeyPath('a', 'old'), 'the key of another machine');
   await runUntilSuccess('a', { ask: 'old' });
   await waitUntilListed('gone=true', []);
   await runUntilSuccess('a');
@@ -205,7 +205,7 @@ test('a lost refresh is handed back after ten minutes, and is a warning after an
     const { lacks_generation: id } = await fetchMinion('web');
     assert.equal((await sendOk(admin, `GET /generations/${id}`)).refresh, 'notified');
   });
-  await rm(keyFile('a', 'old'));
+  await rm(getKeyPath('a', 'old'));
   await waitUntilPasses('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));
   await advanceMinutes(11);
   await waitUntilPasses('the repair', async () => assert.deepEqual((await run('a')).behind, ['db', 'web']));

@@ -166,7 +166,7 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
 });
 
 test('a held inventory fails its minion, with the cause, until its next request succeeds', async () => {
-  const inventory = (name: string) => ({ master: 'lab', minion_id: 'web-1', os: { name } });
+  const buildInventory = (name: string) => ({ master: 'lab', minion_id: 'web-1', os: { name } });
   const { token } = await sendOk(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab' });
   const sender = { ...admin, token };
   await estate.collection('bsd');
@@ -176,7 +176,7 @@ test('a held inventory fails its minion, with the cause, until its next request 
     { all: [{ field: 'os.name', op: 'eq', value: 'FreeBSD' }] },
     IF_MATCH_ANY,
   );
-  await sendOk(sender, 'POST /inventories', inventory('Debian'));
+  await sendOk(sender, 'POST /inventories', buildInventory('Debian'));
   await createToken(admin, 'lead', 'viewer');
   const viewer = await createToken(admin, 'viewer', 'viewer');
   await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
@@ -184,10 +184,10 @@ test('a held inventory fails its minion, with the cause, until its next request 
   await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
 
   assert.equal(
-    (await sendAs(viewer, 'POST /inventories', { ...inventory('x'), minion_id: 'db-1' })).status,
+    (await sendAs(viewer, 'POST /inventories', { ...buildInventory('x'), minion_id: 'db-1' })).status,
     403,
   );
-  const { status, detail } = await sendAs(sender, 'POST /inventories', inventory('FreeBSD'));
+  const { status, detail } = await sendAs(sender, 'POST /inventories', buildInventory('FreeBSD'));
   assert.equal(status, 409);
   await waitForStates({ 'web-1': 'failed' });
   await waitForFinding(

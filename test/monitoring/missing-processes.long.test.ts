@@ -55,9 +55,13 @@ async function colonnade(...args: string[]) {
 }
 
 /** Waits until all the members are listed, and these are their only problems. */
-const waitForMembersDown = (report: () => Promise<HealthReport>, total: number, down: readonly string[]) =>
+const waitForMembersDown = (
+  fetchReport: () => Promise<HealthReport>,
+  total: number,
+  down: readonly string[],
+) =>
   waitUntilPasses(`${down.length} of ${total} members to be down`, async () => {
-    const { members = [], problems } = await report();
+    const { members = [], problems } = await fetchReport();
     const titles = problems.filter(({ check }) => check === 'member').map(({ title }) => title);
     assert.deepEqual([members.length, titles.sort()], [total, down.toSorted()]);
   });
@@ -172,7 +176,7 @@ test('a MongoDB secondary that has died, until it is back', { skip: await skipWi
   await using mongo = await startReplicaSet();
   await using mongoHealth = await startHealthApi(bus, { STORE_URL: mongo.url.replace('/?', '/colonnade?') });
   await waitForMembersDown(mongoHealth.fetchReport, 3, []);
-  const primary = await mongo.primary();
+  const primary = await mongo.waitForPrimary();
   const secondary = mongo.members.find((member) => member !== primary);
   assert.ok(secondary);
   await secondary.kill('SIGKILL');

@@ -59,8 +59,8 @@ test('deploy refuses an archive that differs from its checksum, and warns of one
   const messages: string[] = [];
   const open = (release: string) => {
     writeFileSync(resolvePath('colonnade.yaml'), `hosts: [a.example]\nrelease: ${release}`);
-    const say = (text: string) => void messages.push(text);
-    const caller = { version: manifest.version, signal: t.signal, print: say, createSecrets: false };
+    const print = (text: string) => void messages.push(text);
+    const caller = { version: manifest.version, signal: t.signal, print, createSecrets: false };
     return readRelease(openInstallation(resolvePath('colonnade.yaml'), caller));
   };
   await open('r.tar.gz');

@@ -9,9 +9,9 @@ import { startAsUser } from './start-as-user.ts';
 
 test('an exchange that cannot start fails only a start that asked for it', async () => {
   await using dir = await tempDir('start-exchange');
-  const data = path.join(dir.path, '.colonnade', 'data');
-  await mkdir(data, { recursive: true });
-  await writeFile(path.join(data, 'exchange'), 'not a folder');
+  const dataDir = path.join(dir.path, '.colonnade', 'data');
+  await mkdir(dataDir, { recursive: true });
+  await writeFile(path.join(dataDir, 'exchange'), 'not a folder');
 
   const result = spawnSync(process.execPath, [getCliPath(), 'start', '--empty', '--exchange', '0'], {
     cwd: dir.path,

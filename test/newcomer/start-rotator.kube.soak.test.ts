@@ -39,7 +39,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   for (const name of ['ingress', 'shop']) await cluster.createNamespace(name);
   await cluster.createSecret('ingress', { 'tls.crt': cert, 'tls.key': key });
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
-  await cluster.apply('common', { sourceSecretRef, namespaces: ['shop'], createIfMissing: true });
+  await cluster.createIngress('common', { sourceSecretRef, namespaces: ['shop'], createIfMissing: true });
   await waitFor('the rotation', () => installation.shell('colonnade tls status common'), {
     limitMs: 120_000,
     everyMs: 2000,

@@ -518,7 +518,7 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     edit,
     undo,
     fetchPillar,
-    tokenFile: (folder) => path.join(cli.dir, folder, 'token'),
+    getTokenFile: (folder) => path.join(cli.dir, folder, 'token'),
     async runApplyJob(script) {
       const [login] = readRecipe('gitlab-ci.yml').apply.script as string[];
       return await runJob(`${login}\n${script}`, {

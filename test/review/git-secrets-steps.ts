@@ -14,7 +14,7 @@ export type TestRepository = {
   edit(file: string, from: string | RegExp, to: string): void;
   undo(): void;
   fetchPillar(minionId: string): Promise<object>;
-  tokenFile(folder: string): string;
+  getTokenFile(folder: string): string;
 };
 
 type ReceivedPillar = Record<string, Record<string, unknown> | undefined>;
@@ -29,8 +29,8 @@ const KEY = 'key-from-the-vendor';
 export function testGitSecrets(repository: TestRepository): void {
   const { run, git, commit, readText, save, edit, undo } = repository;
   const fetchPillar = async () => (await repository.fetchPillar('pay-1')) as ReceivedPillar;
-  const asEditor = () => ({ env: { COLONNADE_TOKEN_FILE: repository.tokenFile('dev') } });
-  const configure = (text: string) => edit(SETTINGS, /$/u, `${text}\n`);
+  const asEditor = () => ({ env: { COLONNADE_TOKEN_FILE: repository.getTokenFile('dev') } });
+  const appendSettings = (text: string) => edit(SETTINGS, /$/u, `${text}\n`);
   const extractProposalId = (output: string) => /Proposal (\w+)/u.exec(output)?.[1];
   const revert = () => git('revert', '--no-edit', 'HEAD');
   async function applyInCi(code = 0): Promise<string> {
@@ -85,7 +85,7 @@ export function testGitSecrets(repository: TestRepository): void {
     assert.match(await run('history vendor --collection pay'), /with secrets from dev/u);
 
     git('rm', '--quiet', PAY, MINION);
-    configure('drop_generated: ["shop:login", "shop:own"]');
+    appendSettings('drop_generated: ["shop:login", "shop:own"]');
     commit('Drop payments');
     assert.match(
       await run('apply estate --format markdown'),
@@ -108,7 +108,7 @@ export function testGitSecrets(repository: TestRepository): void {
     assert.ok(refused.includes(entry), refused);
     assert.match(refused, /billing\.yaml:6: collection billing: shop:token: /u);
     edit(BILLING, 'token:', 'api_key:');
-    configure(
+    appendSettings(
       `max_deletions: 0\nmoved:\n  - ${entry}\n  - {from: "collection pay shop:token", to: "collection billing shop:api_key"}`,
     );
     commit('Rename payments');
@@ -159,7 +159,7 @@ export function testGitSecrets(repository: TestRepository): void {
   test('a supplier cannot approve their secret, and a revert says how to get the old one back', async () => {
     const previous = await fetchPillar();
     await run('token create second --role editor --save second');
-    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
+    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.getTokenFile('second') } };
     const key = await propose('pillar replace vendor --collection billing', `${KEY}-bad`);
     await run('protection set keys --collection billing --approver dev --approver second');
     async function review(): Promise<string> {
@@ -189,7 +189,7 @@ export function testGitSecrets(repository: TestRepository): void {
     )?.[1];
     edit(BILLING, /vendor: !secret */u, `vendor: ${earlier ?? assert.fail(plan)}`);
     edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
-    configure('drop_generated: ["shop:login"]');
+    appendSettings('drop_generated: ["shop:login"]');
     commit('Bring back the key, and drop the login');
     const restoring = extractProposalId(await run('apply estate', 9));
     assert.match(await run(`proposal approve ${restoring} --yes`, 4, asEditor()), /you supplied/u);
@@ -271,14 +271,14 @@ export function testGitSecrets(repository: TestRepository): void {
     const previous = await fetchPillar();
     edit(BILLING, /api_key: !secret */u, 'other: 1');
     edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
-    configure('drop_generated: ["shop:login"]');
+    appendSettings('drop_generated: ["shop:login"]');
     commit('Drop two secrets');
     assert.match(
       await applyInCi(),
       /Secrets that are removed\n +- shop:login in .*\n +- shop:api_key in .*Warning: this plan/su,
     );
     revert();
-    configure('drop_generated: ["shop:login"]');
+    appendSettings('drop_generated: ["shop:login"]');
     assert.match(await run('plan estate'), /shop:login in collection billing gets a new value/u);
     undo();
     await applyInCi();
@@ -329,14 +329,14 @@ export function testGitSecrets(repository: TestRepository): void {
     assert.match(await run('plan estate', 0, asEditor()), /billing needs 1 approval\./u);
     const id = extractProposalId(await run('apply estate', 9, asEditor()));
     assert.match(await run(`proposal apply ${id}`, 5), /needs 1 approval/u);
-    const asLead = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('lead') } };
+    const asLead = { env: { COLONNADE_TOKEN_FILE: repository.getTokenFile('lead') } };
     await run(`proposal approve ${id} --apply --yes`, 0, asLead);
     assert.equal((await fetchPillar()).app?.secret_key, api_key);
     await run("protection delete billing --yes --emergency --reason 'The test is over'");
   });
 
   test('a protected collection is renamed by widening its protection for a while', async () => {
-    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
+    const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.getTokenFile('second') } };
     const approve = (output: string) =>
       run(`proposal approve ${extractProposalId(output)} --apply --yes --reason Fine`, 0, asSecond);
     const protect = async (scopeFlag: string) =>

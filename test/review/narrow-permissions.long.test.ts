@@ -160,13 +160,13 @@ test('a refusal tells a scoped editor nothing about minions or pillars outside t
 });
 
 describe('under a protection', () => {
-  const certificate = (names: string[]) => ({
+  const buildCertificateOutline = (names: string[]) => ({
     '!generate': { type: 'certificate', per: 'minion', ca: 'ca', names },
   });
   const sendInventory = (client: ApiClient, master: string, os: string) =>
     callApi(client, 'POST /inventories', { master, minion_id: 'shop-1.example', os: { name: os } });
   const users = new Map<string, ApiClient>();
-  const user = (name: string) => users.get(name) as ApiClient;
+  const getClient = (name: string) => users.get(name) as ApiClient;
 
   before(async () => {
     await callOk('POST /authorities', { name: 'ca', names: ['*.svc.example'] });
@@ -178,7 +178,7 @@ describe('under a protection', () => {
       ANY_VERSION,
     );
     for (const id of ['shop-1.example', 'shop-2.example']) await write.minion('east', id, ['prod', 'tls']);
-    const outline = certificate([`\${colonnade:host}.svc.example`, 'all.svc.example']);
+    const outline = buildCertificateOutline([`\${colonnade:host}.svc.example`, 'all.svc.example']);
     await callOk('POST /pillars', { ...collectionTarget('tls'), name: 'tls', outline });
     await callOk('PUT /masters/west', { envs: [], on_unknown_minion: 'register' }, ANY_VERSION);
     await callOk('POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
@@ -230,10 +230,10 @@ describe('under a protection', () => {
     };
     for (const [kind, attempt] of Object.entries(writes)) {
       for (const other of kinds.filter((candidate) => candidate !== kind))
-        assert.match(String((await attempt(user(other))).detail), /held by/u, `${kind} by ${other}`);
-      assert.ok(Number((await attempt(user(kind))).status) < 300, kind);
+        assert.match(String((await attempt(getClient(other))).detail), /held by/u, `${kind} by ${other}`);
+      assert.ok(Number((await attempt(getClient(kind))).status) < 300, kind);
     }
-    assert.equal((await sendInventory(user('sender'), 'east', 'Debian')).status, 200);
+    assert.equal((await sendInventory(getClient('sender'), 'east', 'Debian')).status, 200);
   });
 
   test("no write gives an unprotected minion a protected minion's certificate name", async () => {
@@ -254,7 +254,7 @@ describe('under a protection', () => {
     );
     assert.equal((await join('lab-1', 'lab')).status, 201);
     const shared = { '!generate': { type: 'certificate', ca: 'ca', names: ['shop-1.svc.example'] } };
-    for (const outline of [certificate(['shop-1.svc.example']), shared])
+    for (const outline of [buildCertificateOutline(['shop-1.svc.example']), shared])
       assertRefused(
         await callApi(world.api, 'POST /pillars?force=true', {
           ...collectionTarget('lab'),

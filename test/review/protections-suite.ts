@@ -422,12 +422,12 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
   });
 
   test('a proposed minion needs approval once a rule would make it protected', async () => {
-    const absent = { 'if-none-match': '*' };
+    const ifAbsent = { 'if-none-match': '*' };
     const { id } = await callApi(
       'author',
       'PUT /masters/m1/minions/db-9?propose=true',
       { collections: [] },
-      absent,
+      ifAbsent,
     );
     const rule = { any: ['web-*', 'db-*'].map((pattern) => ({ field: 'minion_id', op: 'glob', pattern })) };
     await approveAndApply((await setRule('web', rule, '?propose=true')).id);

@@ -13,8 +13,8 @@ export const WHOLE_FILE = 'the file';
 export type ResultCollector = {
   record(event: TestEvent): void;
   /** The name of the last test that began. */
-  lastTest(): string | undefined;
-  result(): Pick<FileResult, 'passed' | 'failures' | 'skips'>;
+  getLastTest(): string | undefined;
+  getResult(): Pick<FileResult, 'passed' | 'failures' | 'skips'>;
 };
 
 /** Counts the tests of one file. In a shared process, they are wrapped in suites that are named after the file. */
@@ -40,8 +40,8 @@ export function createResultCollector(file: string): ResultCollector {
       if (type === 'test:fail' && isOwnFailure(data))
         failures.push({ name: getFullName(data), error: data.details.error });
     },
-    lastTest: () => lastTest,
-    result: () => ({ passed, failures, skips }),
+    getLastTest: () => lastTest,
+    getResult: () => ({ passed, failures, skips }),
   };
 }
 

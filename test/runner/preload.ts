@@ -8,10 +8,11 @@ import { loadLibraries } from './load-libraries.ts';
 import { writeRunnerNote } from './notes.ts';
 import { enableWorkerReuse } from './threads.ts';
 
-const bundles = process.env.COLONNADE_TEST_BUNDLES;
-const libraries = process.env.COLONNADE_TEST_LIBRARIES;
-if (libraries !== undefined) loadLibraries(libraries);
-if (bundles !== undefined && libraries !== undefined) enableWorkerReuse(bundles, path.dirname(libraries));
+const bundlesDir = process.env.COLONNADE_TEST_BUNDLES;
+const libraryIndexFile = process.env.COLONNADE_TEST_LIBRARIES;
+if (libraryIndexFile !== undefined) loadLibraries(libraryIndexFile);
+if (bundlesDir !== undefined && libraryIndexFile !== undefined)
+  enableWorkerReuse(bundlesDir, path.dirname(libraryIndexFile));
 
 // Skip Node.js's symlink resolution for relative imports, which takes a sixth of a test file's startup time.
 registerHooks({

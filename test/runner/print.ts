@@ -3,11 +3,11 @@ import type { CpuUsage } from './cpu-usage.ts';
 import type { FileResult, Tally } from './tally.ts';
 
 /** The number of output lines to show for a failed file. */
-const outputLines = 200;
-const summaryLines = 6;
-const slowestFiles = 10;
+const MAX_OUTPUT_LINES = 200;
+const MAX_SUMMARY_LINES = 6;
+const SLOWEST_FILE_COUNT = 10;
 /** A longer file loses too much when a run is killed, and makes shards uneven. */
-const longestFileMinutes = 15;
+const MAX_FILE_MINUTES = 15;
 
 /** Prints one line for a finished file. For a failed file, also prints each failure in full and the file's output. */
 export function printFileResult(result: FileResult, progress: string, requireAll: boolean): void {
@@ -24,7 +24,7 @@ export function printFileResult(result: FileResult, progress: string, requireAll
   }
   if (failures.length > 0 && output.trim()) {
     console.log(`  output of ${file}:`);
-    console.log(indent(output.trim().split('\n').slice(-outputLines).join('\n')));
+    console.log(indent(output.trim().split('\n').slice(-MAX_OUTPUT_LINES).join('\n')));
   }
 }
 
@@ -38,9 +38,9 @@ export function printSummary(tally: Tally, requireAll: boolean, durationMs: numb
     `\n${tally.results.length} ${tally.results.length === 1 ? 'file' : 'files'} in ${formatTimes({ durationMs, processorMs })}`,
   );
   for (const { file, failures, skips, durationMs } of tally.results) {
-    if (durationMs > longestFileMinutes * 60_000) {
+    if (durationMs > MAX_FILE_MINUTES * 60_000) {
       console.log(
-        `warning: ${file} took more than ${longestFileMinutes} minutes. Split it into smaller files.`,
+        `warning: ${file} took more than ${MAX_FILE_MINUTES} minutes. Split it into smaller files.`,
       );
     }
     for (const { name, reason } of skips) {
@@ -51,7 +51,7 @@ export function printSummary(tally: Tally, requireAll: boolean, durationMs: numb
       const lines = describeError(error)
         .split('\n')
         .filter((line) => line.trim() !== '');
-      console.log(indent(lines.slice(0, summaryLines).join('\n')));
+      console.log(indent(lines.slice(0, MAX_SUMMARY_LINES).join('\n')));
     }
   }
 }
@@ -60,7 +60,7 @@ export function printSummary(tally: Tally, requireAll: boolean, durationMs: numb
 export function printSlowest({ results }: Tally): void {
   if (results.length < 2) return;
   console.log('slowest:');
-  const slowest = results.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestFiles);
+  const slowest = results.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, SLOWEST_FILE_COUNT);
   for (const result of slowest) console.log(`  ${result.file} (${formatTimes(result)})`);
 }
 

@@ -91,7 +91,7 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
   } catch (error) {
     abort(`the test runner failed: ${String(error)}`);
   }
-  return watcher.outcome();
+  return watcher.getOutcome();
 }
 
 /** Divides the events, output and time of a process among its files. */
@@ -168,7 +168,7 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
     },
     /** Uses SIGKILL, because a test may handle SIGTERM. Servers and namespaces go away with the process. */
     kill(reason: string): void {
-      const last = getRunningFile().tests.lastTest();
+      const last = getRunningFile().tests.getLastTest();
       failure ??= last === undefined ? reason : `${reason}. The last test that it reported was "${last}"`;
       try {
         if (pid !== undefined) process.kill(pid, 'SIGKILL');
@@ -176,11 +176,11 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
         // It has already exited, and only a child holds its pipes open.
       }
     },
-    outcome(): ProcessOutcome {
+    getOutcome(): ProcessOutcome {
       recordElapsed();
       const results = fileStates.map(({ tests, processorMs, ...rest }) => ({
         ...rest,
-        ...tests.result(),
+        ...tests.getResult(),
         processorMs: checkpoint.processorMs === 0 ? undefined : processorMs,
       }));
       const isComplete = hasSummary && (files.length === 1 || filesEnded === files.length);

@@ -4,7 +4,7 @@ import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ReportProgress } from '@colonnade/embedded/servers';
-import { seed as usualSeed } from '../support/seed.ts';
+import { seed as defaultSeed } from '../support/seed.ts';
 import { trackCpuUsage } from './cpu-usage.ts';
 import { parseRunOptions, type RunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';
@@ -36,7 +36,7 @@ const explicitSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
 const report: ReportProgress = (text) => console.error(`colonnade: ${text}`);
 const tally = createTally();
 const stopping = new AbortController();
-let crashed = 0;
+let crashCount = 0;
 let hasNothingToDo = false;
 
 /** Runs the tests that the command line asks for, and sets the exit code. */
@@ -111,14 +111,14 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
 /** Prints the final count however the process exits. A run that finds no tests counts as a failure. */
 function printCountOnExit(): void {
   process.on('exit', () => {
-    const failed = crashed + countFailed(tally, requireAll);
+    const failed = crashCount + countFailed(tally, requireAll);
     const emptyRunFailures = countPassed(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
     if (failed + emptyRunFailures > 0) process.exitCode = 1;
     writeSync(1, `${countPassed(tally)} passed, ${failed + emptyRunFailures} failed\n`);
   });
   process.on('uncaughtException', (error) => {
     console.error(error);
-    crashed += 1;
+    crashCount += 1;
     process.exit(1);
   });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
@@ -126,7 +126,7 @@ function printCountOnExit(): void {
       // npm, the shell and the terminal may each pass on the same interruption.
       if (stopping.signal.aborted) return;
       console.error(`stopped by ${signal}`);
-      crashed += 1;
+      crashCount += 1;
       stopping.abort();
       // The test processes are gone at once, but an installation may still be running.
       setTimeout(() => process.exit(1), STOP_GRACE_MS).unref();
@@ -144,7 +144,7 @@ async function readCommandLine(root: string) {
 function chooseSeed({ suite }: RunOptions): number {
   if (explicitSeed !== undefined && !/^\d+$/u.test(explicitSeed))
     throw new Error('COLONNADE_TEST_SEED must be a whole number');
-  if (suite !== 'soak') return usualSeed;
+  if (suite !== 'soak') return defaultSeed;
   const seed = explicitSeed ?? String(randomInt(1_000_000));
   process.env.COLONNADE_TEST_SOAK = '1';
   process.env.COLONNADE_TEST_SEED = seed;

@@ -19,14 +19,14 @@ const idleHosts: Worker[] = [];
  * Starts worker threads from their bundles, and gives the writer thread of a closed store to the next one. Stores that
  * are open at the same time never share a thread, and a test that listens for new threads gets real ones.
  */
-export function enableWorkerReuse(bundles: string, libraries: string): void {
+export function enableWorkerReuse(bundlesDir: string, librariesDir: string): void {
   threads.Worker = new Proxy(RealWorker, {
     construct(_, [file, options]: [string | URL, WorkerOptions?]) {
       const [name] = Object.entries(WORKERS).find(([, source]) => String(file).endsWith(source)) ?? [];
       if (name === undefined) return new RealWorker(file, options);
       if (name === 'writer-worker' && process.listenerCount('worker') === 0)
-        return borrowWriter(path.join(libraries, WRITER_HOST), options?.workerData);
-      return new RealWorker(path.join(bundles, `${name}.cjs`), { ...options, execArgv: [] });
+        return borrowWriter(path.join(librariesDir, WRITER_HOST), options?.workerData);
+      return new RealWorker(path.join(bundlesDir, `${name}.cjs`), { ...options, execArgv: [] });
     },
   });
   syncBuiltinESMExports();

@@ -43,7 +43,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   const runJson = async (...args: string[]) => JSON.parse((await world.cli.pipe([...args, '--json'])).stdout);
   const readClock = async () => (await world.colonnade.api.stream('GET', '/changes?once=true')).text();
   const hashDatabase = async (db: Db) => (await db.command({ dbHash: 1 })).md5;
-  const rootPillar = (name: string, value: unknown, overrides: object = {}) => ({
+  const buildRootPillar = (name: string, value: unknown, overrides: object = {}) => ({
     name,
     value,
     is_secret: false,
@@ -66,14 +66,14 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
 
   test('every minion gets what Salt.Box gave it, and a second run changes nothing', async () => {
     const { saltBox, key, colonnade } = world;
-    const empty = await readClock();
-    const source = await hashDatabase(saltBox.db);
+    const emptyClock = await readClock();
+    const sourceHash = await hashDatabase(saltBox.db);
     const plan = await adopt(0, ...saltBox.from, ...key, '--dry-run');
     assert.match(plan, /pillars: 18 new/u);
     assert.match(plan, /left out: pillar minion_id:gone;master:m1 motd \(\w{24}\): its minion was deleted/u);
     assert.match(plan, /memberships are a snapshot/u);
     assert.match(await adopt(2, ...saltBox.from, ...key), /add --yes/u);
-    assert.equal(await readClock(), empty);
+    assert.equal(await readClock(), emptyClock);
 
     const result = await world.adopt(
       '--confirm',
@@ -83,11 +83,11 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     );
     assert.equal(result.code, 0, result.stderr);
     assert.ok(!(result.stdout + result.stderr).includes(SECRET_MARK));
-    assert.equal(await hashDatabase(saltBox.db), source);
+    assert.equal(await hashDatabase(saltBox.db), sourceHash);
 
-    const adopted = await readClock();
+    const adoptedClock = await readClock();
     assert.match(await adopt(0, ...saltBox.from, ...key, '--yes'), /pillars: 0 new, 0 changed/u);
-    assert.equal(await readClock(), adopted);
+    assert.equal(await readClock(), adoptedClock);
 
     for (const master of MASTERS) {
       const credentials = await registerOrRenewMaster(colonnade.api, master, []);
@@ -115,7 +115,9 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   testChannel(() => ({ world: world.colonnade, channel }));
 
   test('a later run replaces a secret only if Salt.Box has the newer one', async () => {
-    const { db, from } = await createDatabase(rootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }));
+    const { db, from } = await createDatabase(
+      buildRootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }),
+    );
     const revealPin = async () => (await runJson('pillar', 'reveal', 'pin', '--root')).value;
     const change = (value: string, modified: Date) =>
       db.collection('pillars').updateOne({}, { $set: { value, modified } });
@@ -131,10 +133,10 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   test('values that pillar-api or JSON rejects need --leave-out, and a query that cannot run is reported', async () => {
     const data = { $outline: '{}', $order: '1', '!!x': 1 };
     const { db, from } = await createDatabase(
-      rootPillar('fits', data),
-      rootPillar('date', [new Date()]),
-      rootPillar('nan', Number.NaN),
-      rootPillar('large', 'x'.repeat(300_000)),
+      buildRootPillar('fits', data),
+      buildRootPillar('date', [new Date()]),
+      buildRootPillar('nan', Number.NaN),
+      buildRootPillar('large', 'x'.repeat(300_000)),
     );
     const pillar = { properties: { n: { minimum: 1, exclusiveMinimum: true } } };
     const json_schema = { properties: { kwargs: { properties: { pillar } } } };
@@ -157,7 +159,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   });
 
   test('a collection gets the members that it had in Salt.Box, or a warning and those added by hand', async () => {
-    const { db, from } = await createDatabase(rootPillar('members', 1));
+    const { db, from } = await createDatabase(buildRootPillar('members', 1));
     await db.collection('master').insertOne({ master_id: 'm4', status: 'accepted' });
     await db.collection('minions').insertMany([
       { master: 'm4', minion_id: 'old', created: new Date('2020-01-01'), grains: { zone: 'dmz' } },
@@ -210,7 +212,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   test('records that the token may not write are not silently left out', async () => {
     const { token } = await runJson('token', 'create', 'eve', '--role', 'editor');
     const env = { COLONNADE_TOKEN_FILE: await writePrivateFile(world.cli.dir, 'editor', token) };
-    const { db, from } = await createDatabase(rootPillar('of eve', 1));
+    const { db, from } = await createDatabase(buildRootPillar('of eve', 1));
     await db.collection('master').insertOne({ master_id: 'm9', status: 'accepted' });
     const { code, stderr } = await world.cli.pipe(['adopt', ...from, '-y', '--leave-out'], { env });
     assert.equal(code, 4, stderr);

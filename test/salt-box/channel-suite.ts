@@ -93,14 +93,14 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
      * two replies.
      * @returns undefined if a merger missed a message, which happens while it reconnects
      */
-    const sendAndSettle = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
+    const sendAndSettle = async <T>(messageCount: number, send: (replyChannels: string[]) => Promise<T>) => {
       await waitUntilSubscribed();
       using spy = await spyOnChannel(channel);
       const previousCounts = new Map<ServiceProcess, number>();
       for (const merger of mergers) previousCounts.set(merger, await sumCounter([merger], MESSAGES_METRIC));
       const result = await send(spy.requests);
       const hasFinished = async (merger: ServiceProcess) =>
-        (await sumCounter([merger], MESSAGES_METRIC)) >= Number(previousCounts.get(merger)) + messages;
+        (await sumCounter([merger], MESSAGES_METRIC)) >= Number(previousCounts.get(merger)) + messageCount;
       const isSettled = await waitFor(
         'the mergers to finish',
         async () => (await Promise.all(mergers.map(hasFinished))).every(Boolean),

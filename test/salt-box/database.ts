@@ -96,7 +96,7 @@ export async function ensureSaltBoxPython(): Promise<string> {
 const toDate = (day: number) => new Date(Date.UTC(2026, 0, day));
 const buildTimestamps = (day = 10) => ({ created: toDate(day), modified: toDate(day) });
 const buildBaseFields = (id: string) => ({ _id: new ObjectId(id), ...buildTimestamps() });
-const user = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
+const buildUser = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
 
 /** Fills an empty database. Every document is either adoptable or left out without a prompt. */
 export async function seedSaltBox(db: Db): Promise<void> {
@@ -105,11 +105,16 @@ export async function seedSaltBox(db: Db): Promise<void> {
 }
 
 function buildFleet() {
-  const master = (id: string, status: string) => ({ master_id: id, title: id, status, ...buildTimestamps() });
-  const minion = (id: string, master: string, name: string, grains: object) => {
+  const buildMaster = (id: string, status: string) => ({
+    master_id: id,
+    title: id,
+    status,
+    ...buildTimestamps(),
+  });
+  const buildMinion = (id: string, master: string, name: string, grains: object) => {
     return { ...buildBaseFields(id), minion_id: name, master, grains, last_activity: toDate(20) };
   };
-  const collection = (
+  const buildCollection = (
     slug: keyof typeof SALT_BOX_IDS,
     title: string,
     parent: string | null,
@@ -119,34 +124,38 @@ function buildFleet() {
     return { ...buildBaseFields(SALT_BOX_IDS[slug]), slug, title, ...ownership, query };
   };
   return {
-    master: [master('m1', 'accepted'), master('m2', 'accepted'), master('m3', 'rejected')],
+    master: [buildMaster('m1', 'accepted'), buildMaster('m2', 'accepted'), buildMaster('m3', 'rejected')],
     minions: [
-      minion(SALT_BOX_IDS.web1, 'm1', 'web-1', { site: 'eu', os: 'Debian' }),
-      minion(SALT_BOX_IDS.web2, 'm1', 'web-2', { site: 'eu', os: 'Rocky' }),
-      minion(SALT_BOX_IDS.db1, 'm1', 'db-1', { site: 'eu', os: 'Debian' }),
-      minion(SALT_BOX_IDS.otherWeb1, 'm2', 'web-1', { site: 'us', os: 'Rocky' }),
-      minion(SALT_BOX_IDS.stray, 'm3', 'stray', { site: 'eu', os: 'Debian' }),
+      buildMinion(SALT_BOX_IDS.web1, 'm1', 'web-1', { site: 'eu', os: 'Debian' }),
+      buildMinion(SALT_BOX_IDS.web2, 'm1', 'web-2', { site: 'eu', os: 'Rocky' }),
+      buildMinion(SALT_BOX_IDS.db1, 'm1', 'db-1', { site: 'eu', os: 'Debian' }),
+      buildMinion(SALT_BOX_IDS.otherWeb1, 'm2', 'web-1', { site: 'us', os: 'Rocky' }),
+      buildMinion(SALT_BOX_IDS.stray, 'm3', 'stray', { site: 'eu', os: 'Debian' }),
     ],
     minion_collections: [
-      collection('web', 'Web servers', SALT_BOX_IDS.eu, { minion_id: { $regex: '^WEB', $options: 'i' } }),
-      collection('root', 'Root collection', null, {}),
-      collection('eu', 'Europe', SALT_BOX_IDS.root, { 'grains.site': 'eu' }),
-      collection('debian', 'Debian', SALT_BOX_IDS.root, { $and: [{ 'grains.os': { $in: ['Debian'] } }] }),
+      buildCollection('web', 'Web servers', SALT_BOX_IDS.eu, {
+        minion_id: { $regex: '^WEB', $options: 'i' },
+      }),
+      buildCollection('root', 'Root collection', null, {}),
+      buildCollection('eu', 'Europe', SALT_BOX_IDS.root, { 'grains.site': 'eu' }),
+      buildCollection('debian', 'Debian', SALT_BOX_IDS.root, {
+        $and: [{ 'grains.os': { $in: ['Debian'] } }],
+      }),
     ],
   };
 }
 
 function buildTasks() {
-  const task = (id: string, template: string | null) => ({
+  const buildTask = (id: string, template: string | null) => ({
     ...buildBaseFields(id),
     task_template_id: template && new ObjectId(template),
     target_collection_id: new ObjectId(SALT_BOX_IDS.root),
-    user: user(AUTHOR),
+    user: buildUser(AUTHOR),
     fun: 'state.apply',
   });
-  const statuses = (id: string, ...types: string[]) =>
+  const buildStatuses = (id: string, ...types: string[]) =>
     types.map((type, i) => ({ task_id: new ObjectId(id), type, ...buildTimestamps(10 + i) })).reverse();
-  const targets = (id: string, ...minions: string[]) =>
+  const buildTargets = (id: string, ...minions: string[]) =>
     minions.map((minionId) => ({
       task_id: new ObjectId(id),
       minion_inner_id: new ObjectId(minionId),
@@ -167,25 +176,31 @@ function buildTasks() {
       { ...buildBaseFields(SALT_BOX_IDS.deploy), ...template, json_schema: schema, ui_schema: {} },
     ],
     tasks: [
-      task(SALT_BOX_IDS.running, SALT_BOX_IDS.deploy),
-      task(SALT_BOX_IDS.waiting, null),
-      task(SALT_BOX_IDS.finished, SALT_BOX_IDS.deploy),
+      buildTask(SALT_BOX_IDS.running, SALT_BOX_IDS.deploy),
+      buildTask(SALT_BOX_IDS.waiting, null),
+      buildTask(SALT_BOX_IDS.finished, SALT_BOX_IDS.deploy),
     ],
     task_statuses: [
-      ...statuses(SALT_BOX_IDS.running, 'created', 'running'),
-      ...statuses(SALT_BOX_IDS.waiting, 'created', 'wait_minions'),
-      ...statuses(SALT_BOX_IDS.finished, 'created', 'running', 'finished'),
+      ...buildStatuses(SALT_BOX_IDS.running, 'created', 'running'),
+      ...buildStatuses(SALT_BOX_IDS.waiting, 'created', 'wait_minions'),
+      ...buildStatuses(SALT_BOX_IDS.finished, 'created', 'running', 'finished'),
     ],
     task_minions: [
-      ...targets(SALT_BOX_IDS.running, SALT_BOX_IDS.web1, SALT_BOX_IDS.web2),
-      ...targets(SALT_BOX_IDS.waiting, SALT_BOX_IDS.db1),
-      ...targets(SALT_BOX_IDS.finished, SALT_BOX_IDS.web1),
+      ...buildTargets(SALT_BOX_IDS.running, SALT_BOX_IDS.web1, SALT_BOX_IDS.web2),
+      ...buildTargets(SALT_BOX_IDS.waiting, SALT_BOX_IDS.db1),
+      ...buildTargets(SALT_BOX_IDS.finished, SALT_BOX_IDS.web1),
     ],
   };
 }
 
 async function buildPillars() {
-  const scope = (type: string, id: string, pillarenv: string, values: Record<string, string>, day = 10) =>
+  const buildScopeEntries = (
+    type: string,
+    id: string,
+    pillarenv: string,
+    values: Record<string, string>,
+    day = 10,
+  ) =>
     Object.entries(values).map(([name, json]) => ({
       json,
       document: {
@@ -194,31 +209,33 @@ async function buildPillars() {
         tgt_type: type,
         tgt_id: new ObjectId(id),
         pillarenv,
-        created_by: user(AUTHOR),
+        created_by: buildUser(AUTHOR),
         ...buildTimestamps(day),
       },
     }));
   const entries = [
-    ...scope('root', SALT_BOX_IDS.root, 'base', ROOT),
-    ...scope('collection', SALT_BOX_IDS.eu, collectionEnv(SALT_BOX_IDS.eu), EU),
-    ...scope('collection', SALT_BOX_IDS.web, collectionEnv(SALT_BOX_IDS.web), WEB),
-    ...scope('collection', SALT_BOX_IDS.debian, collectionEnv(SALT_BOX_IDS.debian), DEBIAN),
+    ...buildScopeEntries('root', SALT_BOX_IDS.root, 'base', ROOT),
+    ...buildScopeEntries('collection', SALT_BOX_IDS.eu, collectionEnv(SALT_BOX_IDS.eu), EU),
+    ...buildScopeEntries('collection', SALT_BOX_IDS.web, collectionEnv(SALT_BOX_IDS.web), WEB),
+    ...buildScopeEntries('collection', SALT_BOX_IDS.debian, collectionEnv(SALT_BOX_IDS.debian), DEBIAN),
     // web-1 was deleted and has registered again. Its earlier pillars still apply, unless a newer one has the same
     // name.
-    ...scope(
+    ...buildScopeEntries(
       'minion',
       SALT_BOX_IDS.formerWeb1,
       'minion_id:web-1;master:m1',
       { ...WEB_1, motd: '"former"' },
       1,
     ),
-    ...scope('minion', SALT_BOX_IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
-    ...scope('minion', SALT_BOX_IDS.db1, 'minion_id:db-1;master:m1', DB_1),
-    ...scope('minion', SALT_BOX_IDS.deleted, 'minion_id:gone;master:m1', { motd: '"gone"' }),
-    ...scope('task', SALT_BOX_IDS.running, `task:${SALT_BOX_IDS.running}`, RUNNING),
-    ...scope('task', SALT_BOX_IDS.waiting, `task:${SALT_BOX_IDS.waiting}`, WAITING),
-    ...scope('task', SALT_BOX_IDS.finished, `task:${SALT_BOX_IDS.finished}`, { version: '"1.9"' }),
-    ...scope('task_tpl', SALT_BOX_IDS.deploy, `task_tpl:${SALT_BOX_IDS.deploy};user:${AUTHOR}`, {
+    ...buildScopeEntries('minion', SALT_BOX_IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
+    ...buildScopeEntries('minion', SALT_BOX_IDS.db1, 'minion_id:db-1;master:m1', DB_1),
+    ...buildScopeEntries('minion', SALT_BOX_IDS.deleted, 'minion_id:gone;master:m1', { motd: '"gone"' }),
+    ...buildScopeEntries('task', SALT_BOX_IDS.running, `task:${SALT_BOX_IDS.running}`, RUNNING),
+    ...buildScopeEntries('task', SALT_BOX_IDS.waiting, `task:${SALT_BOX_IDS.waiting}`, WAITING),
+    ...buildScopeEntries('task', SALT_BOX_IDS.finished, `task:${SALT_BOX_IDS.finished}`, {
+      version: '"1.9"',
+    }),
+    ...buildScopeEntries('task_tpl', SALT_BOX_IDS.deploy, `task_tpl:${SALT_BOX_IDS.deploy};user:${AUTHOR}`, {
       version: '"1.10"',
     }),
   ];

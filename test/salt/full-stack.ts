@@ -149,13 +149,13 @@ async function seedEstate({ api, stack, addMaster }: TestStack): Promise<BridgeC
   await write.collection('web');
   await write.minion(MASTER, MINION, ['web']);
   await write.minion(MASTER, OTHER_MINION, []);
-  const minion = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
+  const minionTarget = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
   await write.pillar({ tgt_type: 'root' }, 'motd', 'of the root');
   await write.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'motd', 'of the collection');
   await write.pillar({ tgt_type: 'root' }, 'nginx', { workers: fromPlain(4), ratio: 1.0 });
   await write.pillar({ tgt_type: 'root', env: 'dev' }, 'stage', 'of dev');
-  await write.pillar(minion(MINION), 'db_password', SECRET, true);
-  await write.pillar(minion(OTHER_MINION), 'db_root', OTHER_SECRET, true);
+  await write.pillar(minionTarget(MINION), 'db_password', SECRET, true);
+  await write.pillar(minionTarget(OTHER_MINION), 'db_root', OTHER_SECRET, true);
   return {
     redisHost: stack.redis.host,
     redisPort: stack.redis.port,

@@ -46,14 +46,14 @@ describe("a protection holds a minion's changed inventory", {
       colonnade pillar create lb --collection shop --as yaml --value "!ref 'colonnade:grains:site'"
       colonnade protection set prod --collection shop --approver lead --on-call lead --trust ci:tasks`);
     // This token is newer than the protection, so trusting its name is not enough.
-    const inventory = await createToken({ sub: 'sender', inventories_of: 'm1' });
+    const inventoryToken = await createToken({ sub: 'sender', inventories_of: 'm1' });
     salt = resources.use(
       await startSalt({
         version: '3008',
         install: 'files',
         minion: PROTECTED,
         otherMinion: OTHER,
-        secrets: { password: redisPassword, token, inventory },
+        secrets: { password: redisPassword, token, inventory: inventoryToken },
         colonnade: (file) => ({
           master: 'm1',
           host: world.stack.redis.host,

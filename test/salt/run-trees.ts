@@ -12,12 +12,12 @@ const here = import.meta.dirname;
 
 /**
  * Runs a file of `trees/` against a real stack.
- * @param trees the number of trees in the file, because each needs its own master
+ * @param treeCount the number of trees in the file, because each needs its own master
  * @param releases the folders of earlier releases, by version
  */
 export async function runTrees(
   file: string,
-  trees: number,
+  treeCount: number,
   releases: Record<string, string | null>,
 ): Promise<void> {
   await using world = await startTestStack();
@@ -25,7 +25,7 @@ export async function runTrees(
   await using cli = await createBundledCli();
   const { api, redis, secrets } = world.stack;
   const masters = [];
-  for (let number = 0; number < trees; number++) {
+  for (let number = 0; number < treeCount; number++) {
     const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
   }

@@ -1,7 +1,7 @@
 import { errors, type NatsConnection } from '@nats-io/transport-node';
 
 /** Tries one operation, and returns whether the server refused it for lack of permission. */
-export async function isRefused(
+export async function isPermissionDenied(
   connection: NatsConnection,
   attempt: (connection: NatsConnection) => void,
 ): Promise<boolean> {

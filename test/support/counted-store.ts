@@ -10,7 +10,7 @@ import { tempDir } from './temp.ts';
 export type CountedStore = AsyncDisposable & {
   store: EstateStore;
   /** Counts the rows and index entries that the database visits, even if it doesn't return them. */
-  count(run: () => Promise<unknown>): Promise<number>;
+  countVisitedRows(run: () => Promise<unknown>): Promise<number>;
 };
 
 const TIMEOUT_MS = 60_000;
@@ -26,26 +26,26 @@ export async function openCountedSqlite(t: TestContext): Promise<CountedStore> {
     instrumented.add(this);
     return prepare.call(this, sql.replace(COUNTED_QUERY, '$& visit() AND'));
   });
-  await using stack = new AsyncDisposableStack();
-  const dir = stack.use(await tempDir('counted'));
-  const store = stack.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
-  const count: CountedStore['count'] = async (run) => {
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir('counted'));
+  const store = startup.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
+  const count: CountedStore['countVisitedRows'] = async (run) => {
     visited = 0;
     await run();
     return visited;
   };
-  return Object.assign(stack.move(), { store, count });
+  return Object.assign(startup.move(), { store, countVisitedRows: count });
 }
 
 export async function openCountedMongo(): Promise<CountedStore> {
-  await using stack = new AsyncDisposableStack();
-  const { url, user, password, freshDatabase } = stack.use(await startTestMongo());
+  await using startup = new AsyncDisposableStack();
+  const { url, user, password, freshDatabase } = startup.use(await startTestMongo());
   const connection = { url, user, password, database: freshDatabase(), selectTimeoutMs: TIMEOUT_MS };
   const timeouts = { writeTimeoutMs: TIMEOUT_MS, operationTimeoutMs: TIMEOUT_MS };
-  const store = stack.use(await openMongoStore({ ...connection, ...timeouts }));
-  const client = stack.use(new MongoClient(url, user ? { auth: { username: user, password } } : {}));
+  const store = startup.use(await openMongoStore({ ...connection, ...timeouts }));
+  const client = startup.use(new MongoClient(url, user ? { auth: { username: user, password } } : {}));
   const db = client.db(connection.database);
-  const count: CountedStore['count'] = async (run) => {
+  const count: CountedStore['countVisitedRows'] = async (run) => {
     const profile = await db.createCollection('system.profile', { capped: true, size: 2 ** 24 });
     await db.command({ profile: 2 });
     await run();
@@ -54,5 +54,5 @@ export async function openCountedMongo(): Promise<CountedStore> {
     await profile.drop();
     return entries.reduce((sum, entry) => sum + (entry.keysExamined ?? 0) + (entry.docsExamined ?? 0), 0);
   };
-  return Object.assign(stack.move(), { store, count });
+  return Object.assign(startup.move(), { store, countVisitedRows: count });
 }

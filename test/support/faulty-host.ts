@@ -15,7 +15,7 @@ export type FaultyHost = AsyncDisposable & {
   /** The host's date. */
   nowMs(): number;
   /** Returns the links from this host to one kind of server. */
-  linksTo(kind: string): readonly ProxyLink[];
+  getLinksTo(kind: string): readonly ProxyLink[];
 };
 
 const LONG_WAIT = { limitMs: 90_000, everyMs: 500 };
@@ -45,7 +45,7 @@ export async function createFaultyHost(
     setClockAhead: (skewMs) => setClock({ skewMs }),
     advanceTime: (ms) => setClock({ passedMs: clock.passedMs + ms }),
     nowMs: () => Date.now() + clock.skewMs + clock.passedMs,
-    linksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
+    getLinksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -16,7 +16,7 @@ export const skipWithoutKeycloak = findOnPath('mvn', process.env).length === 0 &
 export async function startKeycloak(
   dir: string,
   redirectUris: string[],
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<string> {
   const artifact = `-Dartifact=org.keycloak:keycloak-quarkus-dist:${VERSION}:tar.gz`;
   await runCommand('mvn', ['-q', 'dependency:copy', artifact, `-DoutputDirectory=${dir}`], { cwd: dir });
@@ -61,7 +61,7 @@ export async function startKeycloak(
   await mkdir(path.join(home, 'data', 'import'), { recursive: true });
   await writeFile(path.join(home, 'data', 'import', 'test-realm.json'), JSON.stringify(realm));
   const port = await findFreePort();
-  owner.use(
+  resources.use(
     await startChild({
       command: path.join(home, 'bin', 'kc.sh'),
       args: ['start-dev', '--import-realm', '--http-host=127.0.0.1', `--http-port=${port}`],

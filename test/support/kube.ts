@@ -160,12 +160,12 @@ async function prepareApiserverFlags(
 /** Sends one request to an API server whose certificate or CA is in a file. */
 export async function sendToKube(
   url: string,
-  certificate: string,
+  caFile: string,
   method: string,
   requestOptions: NonNullable<Parameters<Kube['call']>[2]>,
 ): Promise<{ status: number; value: Value }> {
   const { body, token = 'admin-token', type = 'application/json' } = requestOptions;
-  const ca = await readFile(certificate);
+  const ca = await readFile(caFile);
   const headers = { 'content-type': type, ...(token === null ? {} : { authorization: `Bearer ${token}` }) };
   const { promise, resolve, reject } = Promise.withResolvers<{ status: number; value: Value }>();
   const request = https.request(url, { method, ca, headers, agent: false, timeout: 10_000 }, (response) => {
@@ -174,7 +174,7 @@ export async function sendToKube(
     response.on('error', reject);
     response.on('end', () => {
       const text = Buffer.concat(chunks).toString('utf8');
-      resolve({ status: response.statusCode ?? 0, value: readBody(text) });
+      resolve({ status: response.statusCode ?? 0, value: parseBody(text) });
     });
   });
   request.on('error', reject);
@@ -186,7 +186,7 @@ export async function sendToKube(
 }
 
 /** Parses a JSON body. The bodies of a watch (several documents) and `/readyz` (not JSON) are returned as strings. */
-function readBody(text: string): Value {
+function parseBody(text: string): Value {
   try {
     return parseValue(text, { maxDepth: 512 });
   } catch {

@@ -1,9 +1,9 @@
 import { mkdir, rm, stat, utimes } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The lock holder sends a heartbeat at this interval, and is presumed dead after `staleAfterMs` without one. */
-const heartbeatMs = 5_000;
-const staleAfterMs = 60_000;
+/** The lock holder sends a heartbeat at this interval, and is presumed dead after `STALE_AFTER_MS` without one. */
+const HEARTBEAT_MS = 5_000;
+const STALE_AFTER_MS = 60_000;
 
 /**
  * Runs `work` in one process at a time. The lock only avoids duplicate work: two processes may occasionally both hold
@@ -21,13 +21,16 @@ export async function withLock(lock: string, work: () => Promise<void>): Promise
     );
     if (isAcquired) break;
     const info = await stat(lock).catch(() => undefined);
-    if (info && Date.now() - info.mtimeMs < staleAfterMs) {
+    if (info && Date.now() - info.mtimeMs < STALE_AFTER_MS) {
       await delay(250);
       continue;
     }
     await rm(lock, { recursive: true, force: true });
   }
-  const heartbeat = setInterval(() => void utimes(lock, new Date(), new Date()).catch(() => {}), heartbeatMs);
+  const heartbeat = setInterval(
+    () => void utimes(lock, new Date(), new Date()).catch(() => {}),
+    HEARTBEAT_MS,
+  );
   try {
     await work();
   } finally {

@@ -35,9 +35,9 @@ resolver_preload {
     issueCreds(name, permissions) {
       const user = toKey(nkeys.createUser());
       const claims = { type: 'user', ...UNLIMITED, pub: permissions?.publish, sub: permissions?.subscribe };
-      const block = (title: string, text: string) =>
+      const formatBlock = (title: string, text: string) =>
         `-----BEGIN ${title}-----\n${text}\n------END ${title}------\n`;
-      return `${block('NATS USER JWT', issueJwt(account, user, name, claims))}\n*** Keep the seed secret. ***\n\n${block('USER NKEY SEED', user.seed)}`;
+      return `${formatBlock('NATS USER JWT', issueJwt(account, user, name, claims))}\n*** Keep the seed secret. ***\n\n${formatBlock('USER NKEY SEED', user.seed)}`;
     },
   };
 }

@@ -22,14 +22,14 @@ export async function startOidcIssuer(
   let number = 0;
   const clientId = 'colonnade-test';
   const server = createServer({ ...material }, (request, response) => {
-    const json = (body: object) => {
+    const sendJson = (body: object) => {
       response.setHeader('content-type', 'application/json');
       // Keep clients from relying on a cached response.
       response.setHeader('cache-control', 'no-store');
       response.end(JSON.stringify(body));
     };
     if (request.url === '/.well-known/openid-configuration')
-      return json({
+      return sendJson({
         issuer: url,
         jwks_uri: `${url}/keys`,
         authorization_endpoint: `${url}/auth`,
@@ -38,7 +38,7 @@ export async function startOidcIssuer(
         subject_types_supported: ['public'],
         id_token_signing_alg_values_supported: ['RS256'],
       });
-    if (request.url === '/keys') return json({ keys: [current.jwk] });
+    if (request.url === '/keys') return sendJson({ keys: [current.jwk] });
     response.statusCode = 404;
     response.end();
   }).listen(0, host);

@@ -15,12 +15,12 @@ export const PROVIDER_CLAIMS = { scopes: ['openid', 'profile', 'groups'], name_c
  */
 export async function startOidcProvider(
   redirectUris: string[],
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   tls?: { host: string; cert: string; key: string },
 ): Promise<string> {
   const { host, ...material } = tls ?? { host: '127.0.0.1' };
   const server = (tls ? https.createServer(material) : http.createServer()).listen(0, host);
-  owner.defer(() => server.close().closeAllConnections());
+  resources.defer(() => server.close().closeAllConnections());
   await once(server, 'listening');
   const issuer = `${tls ? 'https' : 'http'}://${host}:${(server.address() as AddressInfo).port}`;
   const client = {

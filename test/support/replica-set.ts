@@ -55,7 +55,7 @@ export type ReplicaSet = AsyncDisposable & {
   /** A member's `restart` returns once it is serving again. */
   readonly members: readonly ReplicaSetMember[];
   /** Returns the member that accepts writes, waiting for any election in progress. */
-  primary(): Promise<ReplicaSetMember>;
+  waitForPrimary(): Promise<ReplicaSetMember>;
 };
 
 type LaunchOptions = ReplicaSetOptions & {
@@ -104,7 +104,7 @@ export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<
   return {
     url: `mongodb://${hosts.join(',')}/?replicaSet=${NAME}${options.tls ? '&tls=true' : ''}`,
     members,
-    primary: () => findPrimary(members, options),
+    waitForPrimary: () => waitForPrimary(members, options),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
@@ -195,7 +195,7 @@ async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSe
   );
 }
 
-function findPrimary(
+function waitForPrimary(
   members: readonly ReplicaSetMember[],
   options: ReplicaSetOptions,
 ): Promise<ReplicaSetMember> {

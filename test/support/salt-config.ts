@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { SaltOptions } from './salt.ts';
 
-const guard = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colonnade_salt', 'file_roots');
+const guardDir = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colonnade_salt', 'file_roots');
 
 export type SaltConfig = {
   options: SaltOptions;
@@ -34,7 +34,7 @@ export async function writeSaltConfig({ options, dir, config, ports }: SaltConfi
     ret_port: returnPort,
     auto_accept: true,
     worker_threads: 3,
-    file_roots: { base: [path.join(dir, 'states'), guard, ...(options.fileRoots ?? [])] },
+    file_roots: { base: [path.join(dir, 'states'), guardDir, ...(options.fileRoots ?? [])] },
     pillar_roots: { base: [path.join(dir, 'pillars')] },
     extension_modules: path.join(dir, 'extmods'),
     ...(options.install === 'folder' ? { module_dirs: [path.join(dir, 'colonnade_salt')] } : {}),

@@ -13,7 +13,7 @@ import { waitFor } from './wait-for.ts';
 
 const run = promisify(execFile);
 const infra = path.join(import.meta.dirname, '..', '..', 'infra', 'salt');
-const requirements = path.join(import.meta.dirname, '..', 'salt');
+const requirementsDir = path.join(import.meta.dirname, '..', 'salt');
 
 export type SaltVersion = '3006' | '3007' | '3008';
 
@@ -80,7 +80,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
   const dir = startup.use(await tempDir(`salt${options.version}`)).path;
   const python = await ensureVenv(
     `salt-${options.version}`,
-    await readRequirements(path.join(requirements, `requirements-${options.version}.txt`)),
+    await readRequirements(path.join(requirementsDir, `requirements-${options.version}.txt`)),
   );
   const layout: SaltLayout = {
     bin: path.dirname(python),
@@ -99,8 +99,8 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     const minion = await startMinion(dir, layout, id === options.minion ? 'minion' : 'other');
     startup.defer(() => killProcessGroup(minion));
   }
-  const command = async (program: string, args: readonly string[], library = true) =>
-    await call(
+  const runSaltProgram = async (program: string, args: readonly string[], library = true) =>
+    await runProgram(
       path.join(layout.bin, program),
       ['-c', layout.config, '--out=json', ...args],
       buildEnv(layout, library),
@@ -113,9 +113,9 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     moduleFile,
     unmask: options.version === '3008' ? ['unmask=True'] : [],
     salt: (...args) => salt.saltTo(options.minion, ...args),
-    saltTo: (minion, ...args) => command('salt', ['--static', '-t', '60', minion, ...args]),
-    saltCall: (...args) => command('salt-call', ['--retcode-passthrough', ...args]),
-    saltRun: (...args) => command('salt-run', args, hasLibrary),
+    saltTo: (minion, ...args) => runSaltProgram('salt', ['--static', '-t', '60', minion, ...args]),
+    saltCall: (...args) => runSaltProgram('salt-call', ['--retcode-passthrough', ...args]),
+    saltRun: (...args) => runSaltProgram('salt-run', args, hasLibrary),
     async restartMaster({ library }) {
       await killProcessGroup(master);
       // The master's children exit after it does, and a new master gives up if a port is taken.
@@ -237,7 +237,7 @@ async function killProcessGroup(child: Child): Promise<void> {
   await child.exited;
 }
 
-async function call(
+async function runProgram(
   program: string,
   args: readonly string[],
   environment: NodeJS.ProcessEnv,
@@ -249,13 +249,13 @@ async function call(
     { env: environment, timeout: 300_000, maxBuffer: 2 ** 26 },
     (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
-      resolve({ code, value: readJson(stdout), text: `${stdout}${stderr}` });
+      resolve({ code, value: tryParseJson(stdout), text: `${stdout}${stderr}` });
     },
   );
   return await promise;
 }
 
-function readJson(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -65,15 +65,17 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
       OTEL_PROPAGATORS: 'b3',
     },
     async waitForSpan(traceId, pattern) {
-      const trace = () => spans.filter((span) => span.traceId === traceId);
+      const listTraceSpans = () => spans.filter((span) => span.traceId === traceId);
       return await waitFor(
         String(pattern),
-        async () => trace().find((span) => pattern.test(formatAncestry(span))),
+        async () => listTraceSpans().find((span) => pattern.test(formatAncestry(span))),
         {
           limitMs: 30_000,
         },
       ).catch((cause) => {
-        throw new Error(`no ${pattern} among:\n${trace().map(formatAncestry).join('\n')}`, { cause });
+        throw new Error(`no ${pattern} among:\n${listTraceSpans().map(formatAncestry).join('\n')}`, {
+          cause,
+        });
       });
     },
     [Symbol.dispose]: () => server.close().closeAllConnections(),

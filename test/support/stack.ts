@@ -71,29 +71,29 @@ export async function startTestStack(
 
 /** Helpers that write through the API as an operator would. Each returns the API's response. */
 export function createEstateWriter(api: ApiClient) {
-  const plain = (value: Value | undefined) => toPlain(value ?? null) as Record<string, unknown>;
+  const toRecord = (value: Value | undefined) => toPlain(value ?? null) as Record<string, unknown>;
   return {
     async collection(id: string, parentId?: string) {
       const body = { id, name: id, ...(parentId === undefined ? {} : { parent_id: parentId }) };
-      return plain((await api.call('POST', '/collections', fromPlain(body))).value);
+      return toRecord((await api.call('POST', '/collections', fromPlain(body))).value);
     },
     async moveCollection(id: string, parentId: string | null) {
       const etag = (await api.call('GET', `/collections/${id}`)).headers.get('etag') ?? '';
       const body = fromPlain({ parent_id: parentId });
-      return plain((await api.call('PATCH', `/collections/${id}`, body, { 'if-match': etag })).value);
+      return toRecord((await api.call('PATCH', `/collections/${id}`, body, { 'if-match': etag })).value);
     },
     async minion(master: string, id: string, collections: readonly string[]) {
       const path = `/masters/${master}/minions/${encodeURIComponent(id)}`;
       const current = await api.send('GET', path);
       const condition: Record<string, string> =
         current.status === 200 ? { 'if-match': current.headers.get('etag') ?? '' } : { 'if-none-match': '*' };
-      return plain(
+      return toRecord(
         (await api.call('PUT', path, fromPlain({ collections: [...collections] }), condition)).value,
       );
     },
     async pillar(target: Record<string, string>, name: string, value: Value, isSecret = false) {
       const body = { ...target, name, value, is_secret: isSecret };
-      return plain((await api.call('POST', '/pillars', body)).value) as {
+      return toRecord((await api.call('POST', '/pillars', body)).value) as {
         pid: string;
         etag: string;
         pillarenv: string;
@@ -101,7 +101,7 @@ export function createEstateWriter(api: ApiClient) {
     },
     async update(pid: string, value: Value) {
       const etag = (await api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
-      return plain((await api.call('PUT', `/pillars/${pid}`, { value }, { 'if-match': etag })).value);
+      return toRecord((await api.call('PUT', `/pillars/${pid}`, { value }, { 'if-match': etag })).value);
     },
     async remove(pid: string) {
       const etag = (await api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';

@@ -30,14 +30,14 @@ async function main(): Promise<void> {
   else console.log(await requestPillar());
 }
 
-async function connectAsMaster(data: string) {
-  const secrets = path.join(data, 'secrets');
+async function connectAsMaster(dataDir: string) {
+  const secrets = path.join(dataDir, 'secrets');
   const saved = await readFile(path.join(secrets, 'masters/salt-east.json'), 'utf8');
   const { master, token, redisUser, redisPassword } = JSON.parse(saved) as MasterCredentials;
-  const { bridgeKey } = await loadSecrets(secrets, path.join(data, 'kms/keyring'));
+  const { bridgeKey } = await loadSecrets(secrets, path.join(dataDir, 'kms/keyring'));
   return connectBridge({
     host: '127.0.0.1',
-    port: Number(await readFile(path.join(data, 'redis-port'), 'utf8')),
+    port: Number(await readFile(path.join(dataDir, 'redis-port'), 'utf8')),
     username: redisUser,
     password: redisPassword,
     master,

@@ -66,16 +66,16 @@ export async function startTourInstallation(
     await writeKubeconfig(dir, { server: `http://127.0.0.1:${port}` }),
     path.join(dir, 'webhook.kubeconfig'),
   );
-  startup.use(await shell.background(`node audit-receiver.mjs ${port} > webhook.log`, 'listening'));
+  startup.use(await shell.startInBackground(`node audit-receiver.mjs ${port} > webhook.log`, 'listening'));
   // The installers need the user's environment, but the services must not pick up settings from it.
   const inherited = Object.entries(process.env).filter(([name]) => !SETTINGS.has(name));
   const colonnade = startup.use(
-    await shell.background(startCommand(hasCluster), 'Ctrl-C stops everything', {
+    await shell.startInBackground(buildStartCommand(hasCluster), 'Ctrl-C stops everything', {
       ...Object.fromEntries(inherited),
       PATH: env.PATH,
     }),
   );
-  const output = await colonnade.output();
+  const output = await colonnade.readOutput();
   narrator.output(extractMatch(output, /^(Running: .*)$/mu));
 
   const envFile = path.join(dir, 'tour.env');
@@ -104,7 +104,7 @@ export async function startTourInstallation(
   };
 }
 
-function startCommand(hasCluster: boolean): string {
+function buildStartCommand(hasCluster: boolean): string {
   return [
     'AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS=200 DELIVERY_ATTEMPTS_S=5 KMS_KEY_PREPUBLISH_S=2',
     'KMS_IDENTITY_AUDIENCES=warehouse',

@@ -34,7 +34,7 @@ const FAILURES: [string, Run, string][] = [
     (shell) => shell.expectFailure('echo crash; false', /veto/u),
     'lacks /veto/u',
   ],
-  ['a server that exits', (shell) => shell.background('A=1 false', 'ready'), 'ended early'],
+  ['a server that exits', (shell) => shell.startInBackground('A=1 false', 'ready'), 'ended early'],
   ['work that never finishes', (shell) => shell.waitUntil('a copy', async () => false, 1), 'for a copy'],
 ];
 

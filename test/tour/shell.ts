@@ -17,7 +17,7 @@ export type ShellOptions = {
 export type BackgroundCommand = AsyncDisposable & {
   exited: Child['exited'];
   /** Everything that the command has printed so far. */
-  output(): Promise<string>;
+  readOutput(): Promise<string>;
   /** Ends the command, prints its output, and checks it like `run`. */
   kill(expected: RegExp): Promise<void>;
 };
@@ -32,7 +32,7 @@ export type TourShell = {
   /** Like `run`, for a command that must fail. */
   expectFailure(command: string, ...expected: [Expected, ...Expected[]]): Promise<string>;
   /** Starts a command, and returns once its output has `ready`. @throws Error if it exits before then */
-  background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<BackgroundCommand>;
+  startInBackground(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<BackgroundCommand>;
   /** Waits for work that a service does in the background. @throws Error if it takes too long */
   waitUntil(description: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
 };
@@ -78,7 +78,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     return text;
   };
 
-  const background: TourShell['background'] = async (command, ready, childEnv = env) => {
+  const startInBackground: TourShell['startInBackground'] = async (command, ready, childEnv = env) => {
     narrator.command(`${command} &`);
     // Replace the shell, so that signals reach the program.
     const { child, output } = await launch(command.replace(ASSIGNMENTS, '$&exec '), childEnv);
@@ -93,7 +93,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     const resources = startup.move();
     return {
       exited: child.exited,
-      output,
+      readOutput: output,
       async kill(expected) {
         narrator.command('kill $!');
         await resources.disposeAsync();
@@ -107,7 +107,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
   return {
     run: (command, ...expected) => run(command, true, expected),
     expectFailure: (command, ...expected) => run(command, false, expected),
-    background,
+    startInBackground,
     waitUntil,
   };
 }

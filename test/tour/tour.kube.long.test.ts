@@ -32,7 +32,7 @@ async function startTour(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const output = () => readFile(logFile, 'utf8');
   return {
     output,
-    async untilPrinted(text: string): Promise<string> {
+    async waitForOutput(text: string): Promise<string> {
       const isDone = async () => child.exit !== undefined || (await output()).includes(text);
       await waitFor(`the tour to print "${text}"`, isDone, { limitMs: 15 * 60_000, everyMs: 250 });
       assert.equal(child.exit, undefined, await output());
@@ -41,7 +41,7 @@ async function startTour(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     /** A terminal sends its signal to the whole process group. */
     pressCtrlC: () => process.kill(-child.pid, 'SIGINT'),
     /** @returns the exit code, and the names of the tour's remaining folders */
-    async untilGone() {
+    async waitForExit() {
       const { code } = await child.exited;
       await waitFor('all of its processes to exit', async () => (await listProcessesIn(TMPDIR)).length === 0);
       return { code, left: (await readdir(TMPDIR)).filter((name) => name.startsWith('colonnade-')) };
@@ -79,7 +79,7 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
     AUDIT_POLICY_FILE: 'missing.yaml',
     COLONNADE_TOKEN: 'other',
   });
-  const output = await tour.untilPrinted('deletes the folder');
+  const output = await tour.waitForOutput('deletes the folder');
   assert.deepEqual(parseStepResults(output), repeatShown(6), output);
 
   const page = await fetch(extractMatch(output, /^ {2}(http:\S+\?code=\w+)$/mu));
@@ -102,29 +102,29 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
 
   assert.match((await tour.processes()).join('\n'), /tls-rotator/u);
   tour.pressCtrlC();
-  assert.deepEqual(await tour.untilGone(), { code: 0, left: [] });
+  assert.deepEqual(await tour.waitForExit(), { code: 0, left: [] });
 });
 
 soakTest('without Kubernetes, the tour says what to install and shows the other steps', async () => {
   await using empty = await tempDir('assets');
   await using tour = await startTour([], { KUBEBUILDER_ASSETS: empty.path });
-  assert.deepEqual(await tour.untilGone(), { code: 0, left: [] }, await tour.output());
+  assert.deepEqual(await tour.waitForExit(), { code: 0, left: [] }, await tour.output());
   assert.deepEqual(parseStepResults(await tour.output()), [...repeatShown(5), 'skipped']);
   assert.match(await tour.output(), /kube-apiserver does not exist\. Install it there.*\n$/u);
 });
 
 soakTest('Ctrl-C while Colonnade starts leaves nothing running', async () => {
   await using tour = await startTour([]);
-  await tour.untilPrinted('colonnade start');
+  await tour.waitForOutput('colonnade start');
   await waitFor('a service', async () => (await tour.processes()).join().includes('crypto-kms'));
   tour.pressCtrlC();
-  assert.equal((await tour.untilGone()).code, 130, await tour.output());
+  assert.equal((await tour.waitForExit()).code, 130, await tour.output());
 });
 
 soakTest('a step that fails makes the tour exit with 1, stop everything and keep the logs', async () => {
   await using tour = await startTour(['--keep']);
-  const dir = extractMatch(await tour.untilPrinted('colonnade start'), /runs in\s(\S+),/u);
+  const dir = extractMatch(await tour.waitForOutput('colonnade start'), /runs in\s(\S+),/u);
   await rm(path.join(dir, 'deploy.schema.json'));
-  assert.deepEqual(await tour.untilGone(), { code: 1, left: [path.basename(dir)] });
+  assert.deepEqual(await tour.waitForExit(), { code: 1, left: [path.basename(dir)] });
   assert.deepEqual(parseStepResults(await tour.output()).slice(0, 2), ['FAILED', 'not run']);
 });

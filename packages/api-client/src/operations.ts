@@ -14,7 +14,7 @@ export type OperationBody<Name extends OperationName> = z.input<OperationMap[Nam
 export type OperationResponse<Name extends OperationName> = z.input<OperationMap[Name]['answer']>;
 /** One item of a list response. */
 export type ResponseItem<Name extends OperationName> =
-  OperationResponse<Name> extends { items: (infer One)[] } ? One : never;
+  OperationResponse<Name> extends { items: (infer Item)[] } ? Item : never;
 
 /** Undefined query and body fields are not sent. */
 export type OperationRequest<Name extends OperationName> = {

@@ -53,11 +53,11 @@ export type RotatedLog = {
 
 /** Returns a timestamp later than that of every rotated file, so that the names sort chronologically. */
 export function getNextRotationStamp(existing: readonly RotatedLog[], nowMs: number): string {
-  const render = (ms: number) => new Date(ms).toISOString().replaceAll(':', '-').replace('Z', '');
+  const formatStamp = (ms: number) => new Date(ms).toISOString().replaceAll(':', '-').replace('Z', '');
   const last = existing.at(-1)?.stamp;
-  const now = render(nowMs);
+  const now = formatStamp(nowMs);
   if (last === undefined || now > last) return now;
-  return render(parseRotationStamp(last) + 1);
+  return formatStamp(parseRotationStamp(last) + 1);
 }
 
 export function parseRotationStamp(stamp: string): number {

@@ -27,7 +27,7 @@ export {
   parseRecord,
   parseRemovalHead,
 } from './journal.ts';
-export { completeLatestTimes } from './latest-times.ts';
+export { buildLatestTimesCache } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
 export {
   type EventParseResult,

@@ -50,7 +50,7 @@ export async function isPartOlderThan(
 }
 
 /** Reads the rotated files that the cache lacks. Returns its new content, or undefined if it lacks none. */
-export async function completeLatestTimes(
+export async function buildLatestTimesCache(
   names: LogFileNames,
   signal: AbortSignal,
 ): Promise<string | undefined> {

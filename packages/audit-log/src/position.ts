@@ -1,6 +1,6 @@
 // Two logs of one stream hold the same records in different files. A position identifies a record in either log.
 import { stat } from 'node:fs/promises';
-import type { StreamPosition as Position } from '@colonnade/contracts';
+import type { StreamPosition } from '@colonnade/contracts';
 import { listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
@@ -19,7 +19,7 @@ export type RecordWithOffset = JournalRecord & { offset: number };
 export async function findStreamPosition(
   journals: readonly string[],
   location: JournalLocation,
-): Promise<Position | undefined> {
+): Promise<StreamPosition | undefined> {
   for (const journal of journals.slice(journals.indexOf(location.journal))) {
     const record = await readFirstRecordFrom(journal, journal === location.journal ? location.offset : 0);
     if (record === undefined) continue;
@@ -46,7 +46,7 @@ export async function findStreamPosition(
  */
 export async function findJournalLocation(
   journals: readonly string[],
-  position: Position,
+  position: StreamPosition,
 ): Promise<JournalLocation | undefined> {
   for (const journal of journals.toReversed()) {
     const first = await readFirstRecordFrom(journal, 0);
@@ -61,7 +61,10 @@ export async function findJournalLocation(
 }
 
 /** Whether the log has been written up to a position. Until then, a search that resumed there would skip records. */
-export async function hasReachedPosition(journals: readonly string[], position: Position): Promise<boolean> {
+export async function hasReachedPosition(
+  journals: readonly string[],
+  position: StreamPosition,
+): Promise<boolean> {
   const isEarlier = ({ seq, storedAtNs }: JournalRecord) =>
     seq < position.seq && storedAtNs < position.storedAtNs;
   for (const journal of journals.toReversed()) {
@@ -76,7 +79,7 @@ export async function hasReachedPosition(journals: readonly string[], position: 
 
 async function findRecordOffset(
   journal: string,
-  { seq, storedAtNs, index }: Position,
+  { seq, storedAtNs, index }: StreamPosition,
 ): Promise<number | undefined> {
   let remaining = index;
   for await (const record of readRecordsFrom(

@@ -8,24 +8,25 @@ function buildStretch(from: number, to: number, headBefore = `head ${from}`): Ro
 }
 
 /** Records each list of stretches in turn, and returns the ranges that are remembered. */
-function remember(...batches: RoutineStretch[][]): string[] | undefined {
+function recordAndListRanges(...batches: RoutineStretch[][]): string[] | undefined {
   const cache = new Map<string, readonly RoutineStretch[]>();
   for (const stretches of batches) recordStretches(cache, 'file', stretches);
   return cache.get('file')?.map(({ from, to }) => `${from}-${to}`);
 }
 
 test('joins stretches only if the chain is continuous, because the earlier one may have been rewritten', () => {
-  assert.deepEqual(remember([buildStretch(0, 5000)], [buildStretch(5000, 10_000)]), ['0-10000']);
-  assert.deepEqual(remember([buildStretch(0, 5000)], [buildStretch(5000, 10_000, 'other')]), [
+  assert.deepEqual(recordAndListRanges([buildStretch(0, 5000)], [buildStretch(5000, 10_000)]), ['0-10000']);
+  assert.deepEqual(recordAndListRanges([buildStretch(0, 5000)], [buildStretch(5000, 10_000, 'other')]), [
     '0-5000',
     '5000-10000',
   ]);
 });
 
 test('a stretch that two searches find is remembered once', () => {
-  assert.deepEqual(remember([buildStretch(0, 5000)], [buildStretch(0, 5000)], [buildStretch(100, 9000)]), [
-    '0-5000',
-  ]);
+  assert.deepEqual(
+    recordAndListRanges([buildStretch(0, 5000)], [buildStretch(0, 5000)], [buildStretch(100, 9000)]),
+    ['0-5000'],
+  );
 });
 
 test('a short stretch is remembered only while it can still grow', () => {
@@ -35,8 +36,13 @@ test('a short stretch is remembered only while it can still grow', () => {
     buildStretch(5400, 9900),
     buildStretch(10_000, 10_100),
   ];
-  assert.deepEqual(remember([buildStretch(0, 5000)], stretches), ['0-5100', '5400-9900', '10000-10100']);
-  assert.deepEqual(remember([buildStretch(0, 100)], [buildStretch(200, 300)], [buildStretch(300, 400)]), [
-    '200-400',
+  assert.deepEqual(recordAndListRanges([buildStretch(0, 5000)], stretches), [
+    '0-5100',
+    '5400-9900',
+    '10000-10100',
   ]);
+  assert.deepEqual(
+    recordAndListRanges([buildStretch(0, 100)], [buildStretch(200, 300)], [buildStretch(300, 400)]),
+    ['200-400'],
+  );
 });

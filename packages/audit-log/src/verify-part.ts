@@ -65,8 +65,8 @@ export async function verifyPart(
   const first = (await readRawLines(part.journal).next()).value as RawLine | undefined;
   const header = tryParseHeader(first);
   if (first === undefined || header === undefined) return fail('journal_broken', 0, 0);
-  const violation = checkHeaderContinuity(previousEnd, header);
-  if (violation !== undefined) return fail(violation, 0, header.seq);
+  const violationKind = checkHeaderContinuity(previousEnd, header);
+  if (violationKind !== undefined) return fail(violationKind, 0, header.seq);
   const { head, seq, stream, stored_at_ns } = header;
   const point: ChainPoint = { head, seq, stream, storedAtNs: BigInt(stored_at_ns) };
   walk.anchorCheck.compare(point, { file: part.name, line: 0 }, true);

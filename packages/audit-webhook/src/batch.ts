@@ -36,20 +36,20 @@ export function splitIntoBatches<T extends WebhookEvent>(
   items: readonly T[],
   { maxBatchEvents, maxBatchBytes }: SizeLimits,
 ): T[][] {
-  const lists: T[][] = [];
-  let list: T[] = [];
+  const batches: T[][] = [];
+  let batch: T[] = [];
   let size = 0;
   for (const item of items) {
-    const isFull = list.length >= maxBatchEvents || size + item.bytes.length > maxBatchBytes;
-    if (list.length > 0 && isFull) {
-      lists.push(list);
-      list = [];
+    const isFull = batch.length >= maxBatchEvents || size + item.bytes.length > maxBatchBytes;
+    if (batch.length > 0 && isFull) {
+      batches.push(batch);
+      batch = [];
       size = 0;
     }
-    list.push(item);
+    batch.push(item);
     size += item.bytes.length;
   }
-  return list.length > 0 ? [...lists, list] : lists;
+  return batch.length > 0 ? [...batches, batch] : batches;
 }
 
 /** Builds a request body: an EventList made from the events' original bytes. */

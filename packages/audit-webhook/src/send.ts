@@ -42,7 +42,7 @@ const SUSPICIOUS_REJECTION_COUNT = 2;
 /** This status is only ever about size, so an accepted empty list always shows that the event is at fault. */
 const TOO_LARGE = 413;
 
-const isRefused = (attempt: Attempt): attempt is { status: number } =>
+const isRejected = (attempt: Attempt): attempt is { status: number } =>
   'status' in attempt && REJECTION_STATUSES.has(attempt.status);
 
 /** Creates the function that sends lists to one webhook, one list at a time. */
@@ -124,10 +124,10 @@ async function postSingleEvent(
   signal: AbortSignal,
 ): Promise<Attempt> {
   const first = await postOnce([item], options, signal);
-  if (!isRefused(first)) return first;
+  if (!isRejected(first)) return first;
   for (const probe of listProbes(first.status)) {
     const probeResult = await postOnce(probe, options, signal);
-    if ('status' in probeResult && !isRefused(probeResult)) return await postOnce([item], options, signal);
+    if ('status' in probeResult && !isRejected(probeResult)) return await postOnce([item], options, signal);
   }
   const message = `the webhook answered ${first.status}, and accepts no other request either; check its address and the credentials`;
   return { error: new ColonnadeError('unavailable', message) };

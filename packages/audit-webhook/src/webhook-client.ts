@@ -14,15 +14,15 @@ export type WebhookClient = Disposable & {
 const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
 
 export function createWebhookClient(target: WebhookTarget): WebhookClient {
-  const secure = target.url.protocol === 'https:';
+  const isHttps = target.url.protocol === 'https:';
   const { ca, ...tls } = target.tls ?? {};
   const { proxyUrl } = target;
   const proxy = proxyUrl === undefined ? {} : { proxyEnv: { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl } };
   const options = { keepAlive: true, maxSockets: 2, ...proxy };
-  const agent = secure
+  const agent = isHttps
     ? new https.Agent({ ...options, ...tls, ...(ca === undefined ? {} : { ca: [...ca] }) })
     : new http.Agent(options);
-  const request = secure ? https.request : http.request;
+  const request = isHttps ? https.request : http.request;
   return {
     async post(body, timeoutMs, signal) {
       const { promise, resolve, reject } = Promise.withResolvers<WebhookResponse>();

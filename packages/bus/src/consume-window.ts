@@ -3,7 +3,7 @@ import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { Flow } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { ACK, BACKOFF, buildNakBody, type ConsumeOptions, readConsumerInfo } from './consume.ts';
+import { ACK, buildNakBody, CONSUMER_BACKOFF, type ConsumeOptions, readConsumerInfo } from './consume.ts';
 import { createLanes, type LaneOptions, type Lanes } from './lanes.ts';
 import { type Delivery, openPullReader, type PullReader } from './pull.ts';
 
@@ -39,9 +39,9 @@ export async function consumeWindow(
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
-    flow?.recordFailure(error, BACKOFF.maxMs, tookMs);
+    flow?.recordFailure(error, CONSUMER_BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), attempt);
-    return computeBackoffMs(attempt, BACKOFF);
+    return computeBackoffMs(attempt, CONSUMER_BACKOFF);
   };
   const lanes = createLanes({ getConcurrency: options.getConcurrency, onFailure }, signal);
   const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recordRecovery() });

@@ -54,7 +54,7 @@ export type ConsumeOptions = {
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
 
-export const BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
+export const CONSUMER_BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
 export const ACK = Buffer.from('+ACK');
 const TERM = Buffer.from('+TERM');
 
@@ -73,9 +73,9 @@ export async function consume(
   let failures = 0;
   const reportAndBackOff = async (error: unknown, tookMs?: number) => {
     failures += 1;
-    flow?.recordFailure(error, BACKOFF.maxMs, tookMs);
+    flow?.recordFailure(error, CONSUMER_BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), failures);
-    await pause(computeBackoffMs(failures, BACKOFF), signal);
+    await pause(computeBackoffMs(failures, CONSUMER_BACKOFF), signal);
   };
   let next = prefetch(reader, options, signal);
   let confirmation: Promise<unknown> = Promise.resolve();
@@ -146,7 +146,9 @@ async function handleBatch(
     } else {
       if (verdict.kind === 'retry') firstError ??= verdict.error;
       const delayMs =
-        verdict.kind === 'later' ? verdict.delayMs : computeBackoffMs(failures + delivery.tries, BACKOFF);
+        verdict.kind === 'later'
+          ? verdict.delayMs
+          : computeBackoffMs(failures + delivery.tries, CONSUMER_BACKOFF);
       reader.reply([delivery], buildNakBody(delayMs));
       if (consumer.ack === 'all') blocked = verdict;
     }

@@ -1,6 +1,6 @@
 export { findStalledStreams } from './ack-tracker.ts';
 export { type Bus, connectBus } from './bus.ts';
-export { createBusChecks } from './bus-checks.ts';
+export { createBusFitnessChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type MessageVerdict } from './consume.ts';
@@ -11,7 +11,7 @@ export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
 export type { InboxEvent } from './exchange/inbox.ts';
-export { deriveExchangeSecret, deriveUserKey as exchangeUser } from './exchange/keys.ts';
+export { deriveExchangeSecret, deriveExchangeUserKey } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
 export {
   type ConsumerLag,
@@ -30,7 +30,7 @@ export {
   renderPublicKeys,
   stripPermissions,
 } from './nats-config.ts';
-export { createUserNkey, getPublicKeys, readUserNkey, type UserNkey } from './nkey.ts';
+export { createUserNkey, getPublicKeys, parseUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
 export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './ping-settings.ts';
 export type { StreamChange } from './provision.ts';

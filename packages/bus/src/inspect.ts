@@ -86,7 +86,7 @@ export type StoredDeadLetter = {
    * For an audit record, the backend that rejected it: `file`, `webhook` or `ingest`. For an event, the service that
    * sent it.
    */
-  of: string;
+  source: string;
   /** RFC 3339. */
   storedAt: string;
   /** True if the letter is not a failure, but a note that the event's hooks eventually succeeded. */
@@ -98,7 +98,7 @@ export type Inspector = AsyncDisposable & {
   /** Lists the services that answer within `waitMs`, which defaults to one second. */
   listServices(waitMs?: number): Promise<ServiceInstance[]>;
   /** Lists the streams, and names those that NATS has stopped writing to. Takes one second. */
-  readStorage(): Promise<{ streams: StreamStatus[]; unstored: string[] }>;
+  readStorage(): Promise<{ streams: StreamStatus[]; stalledStreams: string[] }>;
   /** Lists the expected streams that exist. */
   listStreams(): Promise<StreamStatus[]>;
   listConsumers(): Promise<ConsumerLag[]>;
@@ -142,7 +142,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     async readStorage() {
       const vitals = await collectVitals(connection, WAIT_MS);
       const streams = await listStreams(connection, timeoutMs);
-      return { streams, unstored: findStalledStreams(streams, vitals) };
+      return { streams, stalledStreams: findStalledStreams(streams, vitals) };
     },
     listStreams: () => listStreams(connection, timeoutMs),
     listConsumers: () => listConsumers(connection, timeoutMs),
@@ -157,7 +157,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
 
 /**
  * Takes a snapshot of the services, their vitals, the streams and their readers. Takes one second. If the services
- * answer but a stream does not, as during an election, `storageFault` says why and the lists from JetStream may be empty.
+ * answer but a stream does not, as during an election, `storageFailure` says why and the lists from JetStream may be empty.
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
 export async function surveyBus(connection: NatsConnection) {
@@ -168,7 +168,7 @@ export async function surveyBus(connection: NatsConnection) {
       errors.push(error);
       return fallback;
     });
-  const [services, first, before, consumers, notes] = await Promise.all([
+  const [services, firstVitals, streamsBefore, consumers, notes] = await Promise.all([
     listServices(connection),
     collectTimedVitals(connection),
     withFallback(listStreams(connection), []),
@@ -181,21 +181,22 @@ export async function surveyBus(connection: NatsConnection) {
     }),
   ]);
   // Vitals take longer than a ping, so give a busy process a second chance. Standbys answer no pings.
-  const active = first.vitals.filter((report) => report.hook_runner?.role !== 'standby');
-  const second = active.length < services.length ? await collectTimedVitals(connection) : first;
-  const bestVitals = second.vitals.length > first.vitals.length ? second : first;
-  const after = errors.length > 0 ? [] : await withFallback(listStreams(connection), []);
+  const active = firstVitals.vitals.filter((report) => report.hook_runner?.role !== 'standby');
+  const secondVitals = active.length < services.length ? await collectTimedVitals(connection) : firstVitals;
+  const bestVitals = secondVitals.vitals.length > firstVitals.vitals.length ? secondVitals : firstVitals;
+  const streamsAfter = errors.length > 0 ? [] : await withFallback(listStreams(connection), []);
   const [firstError] = errors;
   // Not even the caller's own service answered, so the connection is at fault.
   if (firstError !== undefined && services.length === 0) throw firstError;
   // A new leader has not heard from its peers yet, so a copy only counts as lost if it is still unreachable a second
   // later.
-  const listPreviouslyBehind = (name: string) => before.find((stream) => stream.name === name)?.behind ?? [];
-  const streams = after.map((stream) => ({
+  const listPreviouslyBehind = (name: string) =>
+    streamsBefore.find((stream) => stream.name === name)?.behind ?? [];
+  const streams = streamsAfter.map((stream) => ({
     ...stream,
     behind: stream.behind.filter((server) => listPreviouslyBehind(stream.name).includes(server)),
   }));
-  return { services, ...bestVitals, streams, consumers, notes, storageFault: firstError?.message };
+  return { services, ...bestVitals, streams, consumers, notes, storageFailure: firstError?.message };
 }
 
 export type BusSurvey = Awaited<ReturnType<typeof surveyBus>>;
@@ -325,7 +326,7 @@ async function* readDeadLetters(
   for await (const { data, subject, time, header } of readStream(connection, stream)) {
     yield {
       letter: decode(zDeadLetter, data),
-      of: subject.split('.').at(-1) ?? '',
+      source: subject.split('.').at(-1) ?? '',
       storedAt: time.toISOString(),
       hooksSucceeded: header.has(HEADER_HOOKS_SUCCEEDED),
     };

@@ -1,7 +1,7 @@
 import { BUS_USERS, type BusUser, getBusPermissions, LIMITS } from '@colonnade/contracts';
 import { SERVER_PING_CONFIG } from './ping-settings.ts';
 
-type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof getBusPermissions> };
+type NatsUser = { name: string; publicKey: string; permissions: ReturnType<typeof getBusPermissions> };
 
 export type NatsConfigOptions = {
   /** A file of variables in the same folder as the configuration. */
@@ -39,7 +39,7 @@ export function renderNatsConfig(options: NatsConfigOptions): string {
   const standardUsers = BUS_USERS.map((name) => ({
     name,
     publicKey: options.publicKeys[name],
-    rights: getBusPermissions(name),
+    permissions: getBusPermissions(name),
   }));
   const users = [...standardUsers, ...(options.extraUsers ?? [])].map(renderUser).join('\n');
   return `# Generated from packages/contracts/src/bus/permissions.ts.
@@ -116,16 +116,16 @@ function renderSystemAccount(user: NatsUser | undefined): string {
   return user === undefined ? '' : `  "$SYS" {\n    users: [\n${renderUser(user)}\n    ]\n  }\n`;
 }
 
-function renderUser({ name, publicKey, rights }: NatsUser): string {
+function renderUser({ name, publicKey, permissions }: NatsUser): string {
   const renderList = (subjects: readonly string[]) =>
     subjects.map((subject) => `\n            ${quote(subject)}`).join('');
   return `      # ${name}
       {
         nkey: ${publicKey}
         permissions {
-          publish { allow: [${renderList(rights.publish)}
+          publish { allow: [${renderList(permissions.publish)}
           ] }
-          subscribe { allow: [${renderList(rights.subscribe)}
+          subscribe { allow: [${renderList(permissions.subscribe)}
           ] }
         }
       }`;

@@ -25,11 +25,11 @@ export function deriveKeysFromSeed(seed: string): { privateKey: KeyObject; publi
 }
 
 export function createUserNkey(): UserNkey {
-  return readUserNkey(Buffer.from(Codec.encodeSeed(Prefix.User, randomBytes(32))).toString());
+  return parseUserNkey(Buffer.from(Codec.encodeSeed(Prefix.User, randomBytes(32))).toString());
 }
 
 /** @throws ColonnadeError `misconfigured` if this is not a user's nkey seed; the error never includes the seed */
-export function readUserNkey(seed: string): UserNkey {
+export function parseUserNkey(seed: string): UserNkey {
   return { seed, publicKey: deriveUserKeys(seed).publicKey };
 }
 
@@ -52,7 +52,7 @@ function deriveUserKeys(seed: string): ReturnType<typeof deriveKeysFromSeed> {
  * @throws ColonnadeError `misconfigured`
  */
 export function createAuthenticator(credentials: string): Authenticator {
-  const { seed, jwt } = readCredentials(credentials);
+  const { seed, jwt } = parseCredentials(credentials);
   const { privateKey, publicKey } = deriveUserKeys(seed);
   return (nonce) => ({
     ...(jwt !== undefined && { jwt }),
@@ -61,7 +61,7 @@ export function createAuthenticator(credentials: string): Authenticator {
   });
 }
 
-function readCredentials(text: string): { seed: string; jwt?: string } {
+function parseCredentials(text: string): { seed: string; jwt?: string } {
   // A variable from a Kubernetes Secret keeps its file's trailing newline.
   if (!/BEGIN NATS USER JWT|^\s*eyJ/u.test(text)) return { seed: text.trim() };
   const jwt = /BEGIN NATS USER JWT-+\s+(\w[\w.=-]+)/u.exec(text)?.[1];

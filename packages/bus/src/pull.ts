@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   ColonnadeError,
   type ConsumerDefinition,
@@ -151,7 +151,7 @@ function openPullRequester(
     callback: (error, message) => {
       if (error !== null) return pendingPull?.fail(fromNatsError(error, consumerName));
       if (message.subject.startsWith(inbox)) return pendingPull?.handleStatus(message);
-      const delivery = readDelivery(message);
+      const delivery = toDelivery(message);
       heldDeliveries.add(delivery);
       if (pendingPull === undefined) lateDeliveries.push(delivery);
       else pendingPull.addMessage(delivery);
@@ -206,9 +206,10 @@ async function pullBatch(
   const spacingDeadlineMs = performance.now() + (options.spacingMs ?? 0);
   const deliveries = requester.takeLate();
   if (signal.aborted) return deliveries;
-  const bytesLeft = () => options.maxBytes - deliveries.reduce((sum, { payload }) => sum + payload.length, 0);
+  const countBytesLeft = () =>
+    options.maxBytes - deliveries.reduce((sum, { payload }) => sum + payload.length, 0);
   const pullMore = async (maxMessages: number, waitMs: number) => {
-    const { messages, end } = await requester.send(maxMessages, bytesLeft(), waitMs, signal);
+    const { messages, end } = await requester.send(maxMessages, countBytesLeft(), waitMs, signal);
     deliveries.push(...messages);
     return end;
   };
@@ -230,7 +231,7 @@ async function pullBatch(
   if (deliveries.length === 0) return deliveries;
   const fillMs = Math.max(options.fillMs, spacingDeadlineMs - performance.now());
   const fillDeadlineMs = performance.now() + fillMs;
-  if (wasIdle && countFreeSlots() > 0 && fillMs > 2 * PUBLISHER_GRACE_MS) await delay(PUBLISHER_GRACE_MS);
+  if (wasIdle && countFreeSlots() > 0 && fillMs > 2 * PUBLISHER_GRACE_MS) await sleep(PUBLISHER_GRACE_MS);
   await pullUntil(fillDeadlineMs, countFreeSlots);
   return deliveries;
 }
@@ -243,7 +244,7 @@ function getPullSubject({ stream, durable }: ConsumerDefinition): string {
  * JetStream encodes a message's metadata in its reply subject (ADR-15): `$JS.ACK`, optionally domain and account,
  * stream, consumer, tries, stream sequence, consumer sequence, time, pending.
  */
-function readDelivery(message: Msg): HeldDelivery {
+function toDelivery(message: Msg): HeldDelivery {
   const reply = message.reply ?? '';
   const tokens = reply.split('.');
   const first = tokens.length >= 11 ? 6 : 4;

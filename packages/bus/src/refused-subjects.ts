@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection, Subscription, SubscriptionOptions } from '@nats-io/transport-node';
 import { isNotPermitted } from './wire-error.ts';
 
@@ -41,7 +41,7 @@ export function subscribeOncePermitted(
         () => true,
         () => false,
       );
-    while (!attempt.isClosed() && !(await isFlushed())) await pause(RETRY_MS, undefined, { ref: false });
+    while (!attempt.isClosed() && !(await isFlushed())) await sleep(RETRY_MS, undefined, { ref: false });
     if (!attempt.isClosed()) refusedSubjects.delete(subject);
   }
 

@@ -32,14 +32,14 @@ export async function removeWebhookReader(
   const { created, state } = await manager.streams.info(stream);
   const record = (gap: UndeliveredRange) => storeGap(connection, String(created), gap);
   const from = consumer.ack_floor.stream_seq + 1;
-  const first = { from, to: state.last_seq, count: consumer.num_pending + consumer.num_ack_pending };
-  const isRecorded = first.count === 0 || (await record(first).then(() => true, falseIfFull));
+  const firstGap = { from, to: state.last_seq, count: consumer.num_pending + consumer.num_ack_pending };
+  const isRecorded = firstGap.count === 0 || (await record(firstGap).then(() => true, falseIfFull));
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
-  if (!isRecorded) return retryWhileFull(() => record({ ...first, to: after.last_seq }));
+  if (!isRecorded) return retryWhileFull(() => record({ ...firstGap, to: after.last_seq }));
   // Count the records that arrived between the two reads, excluding the first gap record.
-  const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
-  if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });
+  const count = after.last_seq - firstGap.to - (firstGap.count === 0 ? 0 : 1);
+  if (count > 0) await record({ from: firstGap.to + 1, to: after.last_seq, count });
 }
 
 async function storeGap(connection: NatsConnection, created: string, gap: UndeliveredRange): Promise<void> {

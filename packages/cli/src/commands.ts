@@ -1,8 +1,8 @@
 import type { Command } from './command.ts';
 import { COMMAND_SOURCES } from './commands.generated.ts';
 import { withForce } from './force.ts';
-import { withReason } from './reason.ts';
-import { withReview } from './review.ts';
+import { withReasonOption } from './reason.ts';
+import { withReviewOptions } from './review.ts';
 import { completionCommand } from './terminal/completion.ts';
 
 /**
@@ -14,8 +14,8 @@ export async function loadCommands(firstWord = ''): Promise<readonly Command[]> 
   const matchingSources = COMMAND_SOURCES.filter(([firstWords]) => firstWords.includes(firstWord));
   const sources = matchingSources.length > 0 ? matchingSources : COMMAND_SOURCES;
   const commands = (await Promise.all(sources.map(([, load]) => load()))).flat();
-  return [...commands.map(withForce).map(withReview).map(withReason), completionCommand].sort((a, b) =>
-    comparePaths(a.path, b.path),
+  return [...commands.map(withForce).map(withReviewOptions).map(withReasonOption), completionCommand].sort(
+    (a, b) => comparePaths(a.path, b.path),
   );
 }
 

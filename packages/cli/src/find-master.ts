@@ -14,9 +14,9 @@ export type MinionRef = { master: string; minion_id: string };
  */
 export async function fillInMasters(
   session: Session,
-  { command, given }: ParsedCommandLine,
+  { command, input }: ParsedCommandLine,
 ): Promise<CommandInput> {
-  const options = { ...given.options };
+  const options = { ...input.options };
   for (const [name, { minionOption }] of Object.entries(command.options)) {
     const id = minionOption === undefined ? undefined : options[minionOption];
     // MASTER/ID already names the master.
@@ -24,7 +24,7 @@ export async function fillInMasters(
     options[name] = await findMaster(session.api(), id, name);
     if (options[name] === undefined) throw await buildUnknownMinionError(session, id, `add --${name}`);
   }
-  return { ...given, options };
+  return { ...input, options };
 }
 
 /**
@@ -65,7 +65,7 @@ export async function listMastersWithMinion(api: Api, id: string): Promise<strin
 async function buildUnknownMinionError({ api }: Session, id: string, advice: string): Promise<Error> {
   const suggestion = findClosestName(
     id,
-    await fetchResourceNames(api, [], 'minion', { start: id.slice(0, 1) }),
+    await fetchResourceNames(api, [], 'minion', { prefix: id.slice(0, 1) }),
   );
   const hint = suggestion === undefined ? 'if' : `did you mean ${suggestion}? If`;
   return refusalError(

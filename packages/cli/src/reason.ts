@@ -7,7 +7,7 @@ export const REASON_OPTION = {
 } as const;
 
 /** Adds `--reason` to a command that writes. The session sends the reason with each request. */
-export function withReason(command: Command): Command {
+export function withReasonOption(command: Command): Command {
   if (listCommandOperations(command).every((name) => name.startsWith('GET '))) return command;
   return { ...command, options: { ...command.options, ...REASON_OPTION } };
 }

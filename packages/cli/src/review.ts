@@ -21,7 +21,7 @@ const FOR_GIT_OPTION = {
  * Adds `--propose` and `--emergency` to a command that a protection may hold. The session sends the choice with each
  * request.
  */
-export function withReview(command: Command): Command {
+export function withReviewOptions(command: Command): Command {
   if (!listCommandOperations(command).some((name) => REVIEWABLE.has(name))) return command;
   const forGit = SECRET_WRITING_COMMANDS.includes(command.path.join(' ')) && FOR_GIT_OPTION;
   return { ...command, options: { ...command.options, ...forGit, ...REVIEW_OPTIONS } };

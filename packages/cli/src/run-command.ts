@@ -20,9 +20,9 @@ const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'u
 export async function runCommand(session: Session, parsed: ParsedCommandLine): Promise<unknown> {
   try {
     const input = await fillInMasters(session, parsed);
-    const confirmation = getConfirmationFormatter(parsed.command, input);
-    const nextStep = getNextStepSuggester(parsed.command, input, session.selection);
-    return await parsed.command.run({ ...session, confirmation, nextStep }, input);
+    const formatConfirmation = getConfirmationFormatter(parsed.command, input);
+    const suggestNextStep = getNextStepSuggester(parsed.command, input, session.selection);
+    return await parsed.command.run({ ...session, formatConfirmation, suggestNextStep }, input);
   } catch (error) {
     if (error instanceof ProposalCreated) return await printProposalCreated(session, error);
     if (!(error instanceof ColonnadeError)) throw error;
@@ -46,18 +46,18 @@ export async function runCommand(session: Session, parsed: ParsedCommandLine): P
  */
 async function findNameHint(
   session: Session,
-  { command, given }: ParsedCommandLine,
+  { command, input }: ParsedCommandLine,
   missingKind?: string,
 ): Promise<string | undefined> {
   const commands = await loadCommands();
-  const fields = { ...given.options, ...given.args };
+  const fields = { ...input.options, ...input.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
     const kind = getResourceKind(command, field);
     if (missingKind !== undefined && kind !== missingKind) continue;
     const words = [value].flat().filter((entry) => typeof entry === 'string');
     for (const word of words.slice(0, 3)) {
-      const find = (start: string) => fetchResourceNames(session.api, commands, kind, { start, master });
+      const find = (prefix: string) => fetchResourceNames(session.api, commands, kind, { prefix, master });
       const prefixMatches = await find(word);
       if (prefixMatches.includes(word)) continue;
       const id = kind === 'collection' ? await findCollectionNamed(session, word) : undefined;

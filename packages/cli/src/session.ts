@@ -27,9 +27,9 @@ export type Session = {
   /** The outcomes of the writes to pillars that have not been shown yet. Only a person gets any. */
   readonly outcomes: Value[];
   /** Describes this command's write, given the response. */
-  readonly confirmation?: ((response: ValueObject) => string) | undefined;
+  readonly formatConfirmation?: ((response: ValueObject) => string) | undefined;
   /** Suggests the command to run after this one's write, given the response. */
-  readonly nextStep?: (response: ValueObject) => string | undefined;
+  readonly suggestNextStep?: (response: ValueObject) => string | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */
@@ -78,7 +78,7 @@ export function createSession(
     emergencies,
     api() {
       if (api !== undefined) return api;
-      const { url, token, caFile, otherUrls } = resolveApiSettings(env, selection);
+      const { url, token, caFile, fallbackUrls } = resolveApiSettings(env, selection);
       trustCaFile(caFile);
       const { reason, review } = options;
       const onEmergency = (id: string) => emergencies.push(id);
@@ -86,7 +86,7 @@ export function createSession(
       api = createApi(url, token, {
         signal,
         timeoutMs: TIMEOUT_MS,
-        fallbackUrls: otherUrls,
+        fallbackUrls,
         trace: readTraceFromEnv(env),
         reason,
         review,

@@ -81,7 +81,8 @@ async function writeLog(log: string): Promise<{ gz: string }> {
   return { gz: `${rotated}.gz` };
 }
 
-const ids = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => `e${from + i}`);
+const buildEventIds = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => `e${from + i}`);
 
 describe('colonnade audit with rotated and compressed files', () => {
   const resources = new AsyncDisposableStack();
@@ -121,11 +122,11 @@ describe('colonnade audit with rotated and compressed files', () => {
   test("replay sends exactly a gap record's range, in order", async () => {
     const { code, stderr } = await replay(['--from-seq', '18', '--to-seq', '23']);
     assert.equal(code, 0, stderr);
-    assert.deepEqual(webhook.ids(), ids(18, 23));
+    assert.deepEqual(webhook.ids(), buildEventIds(18, 23));
     await replay(['--from-seq', '28']);
-    assert.deepEqual(webhook.ids(), ids(28, COUNT));
+    assert.deepEqual(webhook.ids(), buildEventIds(28, COUNT));
     await replay(['--to-seq', '2']);
-    assert.deepEqual(webhook.ids(), ids(1, 2));
+    assert.deepEqual(webhook.ids(), buildEventIds(1, 2));
     await replay(['--from-seq', '18', '--to-seq', '23', '--verb', 'get']);
     assert.deepEqual(webhook.ids(), ['e18', 'e21']);
   });

@@ -61,14 +61,14 @@ describe('commands that query tls-rotator', { skip }, () => {
       address: '127.0.0.1',
       port: (ingress.address() as AddressInfo).port,
     };
-    await cluster.apply('common', { ...spec, namespaces: ['shop'], verify });
+    await cluster.createIngress('common', { ...spec, namespaces: ['shop'], verify });
     await cluster.waitForCondition('common', 'Served', 'True Served');
-    await cluster.apply('held', { ...spec, namespaces: ['bare', 'other'], paused: true });
+    await cluster.createIngress('held', { ...spec, namespaces: ['bare', 'other'], paused: true });
     for (const [name, reason] of [
       ['common', 'True Rotated'],
       ['held', 'False Paused'],
     ] as const)
-      await waitFor(reason, async () => (await cluster.condition(name, 'Ready')) === reason, {
+      await waitFor(reason, async () => (await cluster.readCondition(name, 'Ready')) === reason, {
         limitMs: 60_000,
       });
     cli = resources.use(await createBundledCli());
@@ -94,7 +94,7 @@ describe('commands that query tls-rotator', { skip }, () => {
 
   test('health reports a source that expires soon, and a rotation whose source is not allowed', async () => {
     const sourceSecretRef = { namespace: 'bare', name: 'ingress-tls' };
-    await cluster.apply('refused', { sourceSecretRef, namespaces: ['default'] });
+    await cluster.createIngress('refused', { sourceSecretRef, namespaces: ['default'] });
     await using health = await startHealthApi(bus);
     await health.waitForFinding('ingress_certificate', /The certificate common expires within 10 days/u);
     await health.waitForFinding(

@@ -68,10 +68,10 @@ test("a profile's sign-in is sent to its installation's other addresses, unless 
   const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${unreachableUrl},${url}` };
   await saveProfile(env, 'default', { url: unreachableUrl, token: 'x' });
   assert.equal(await runForStderr(env), '');
-  assert.equal(resolveApiSettings(env, { profile: undefined, url: unreachableUrl }).otherUrls, undefined);
+  assert.equal(resolveApiSettings(env, { profile: undefined, url: unreachableUrl }).fallbackUrls, undefined);
   const otherInstallationEnv = { ...env, COLONNADE_URLS: url };
   assert.equal(
-    resolveApiSettings(otherInstallationEnv, { profile: undefined, url: undefined }).otherUrls,
+    resolveApiSettings(otherInstallationEnv, { profile: undefined, url: undefined }).fallbackUrls,
     undefined,
   );
 });

@@ -30,12 +30,12 @@ test('health lists the processes on each host, and says which hook-runner leads'
 });
 
 test('piped health has every row alongside the summaries, and says which checks a problem makes unknown', async () => {
-  const api = (started_at: string) => ({ name: 'pillar-api', version: '0.4.0', started_at });
+  const buildApiService = (started_at: string) => ({ name: 'pillar-api', version: '0.4.0', started_at });
   const body = {
     problems: [
       { urgency: 'now', title: 'The store is unreachable', detail: 'Start it.', unknown: ['token'] },
     ],
-    services: [api('2026'), api('2027')],
+    services: [buildApiService('2026'), buildApiService('2027')],
     members: [null, null, 'does not answer'].map((fault) => ({ kind: 'Redis', fault })),
     readers: [0, 7].map((waiting) => ({ stream: 'AUDIT', name: `reader-${waiting}`, waiting })),
     ends: ['2028', '2029'].map((at) => ({ kind: 'certificate', name: `of ${at}`, at })),

@@ -12,7 +12,7 @@ const buildGoneMinion = (id: string) => ({
   key_gone_since: LONG_AGO,
 });
 
-function cleanUp(responses: StubResponses) {
+function runCleanup(responses: StubResponses) {
   const page = { items: [buildGoneMinion('a'), buildGoneMinion('b')], next_cursor: null };
   return runWithStub('minion delete --unseen 1m --gone --yes --json'.split(' '), {
     [`GET /minions?unseen_s=60&gone_s=60&limit=${LIMITS.pageRows}`]: { body: page },
@@ -25,7 +25,7 @@ function cleanUp(responses: StubResponses) {
 
 test('a host that comes back after it was listed is kept', async () => {
   const returnedMinion = { ...buildGoneMinion('a'), key_gone_since: undefined };
-  const { error, code, changes, text } = await cleanUp({
+  const { error, code, changes, text } = await runCleanup({
     'GET /masters/lab/minions/a': { body: returnedMinion },
   });
   assert.deepEqual([error, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
@@ -34,7 +34,7 @@ test('a host that comes back after it was listed is kept', async () => {
 
 test('an outage stops the cleanup, and says where', async () => {
   const body = { code: 'unavailable', detail: 'hook-runner does not answer', status: 503 };
-  const { error, changes, notes } = await cleanUp({
+  const { error, changes, notes } = await runCleanup({
     'DELETE /masters/lab/minions/a': { status: 503, body },
   });
   assert.match(String(error), /hook-runner/u);

@@ -51,7 +51,7 @@ test('the history marks a version that was written in an emergency', async () =>
 });
 
 test('the history says where a pillar came from', async () => {
-  const version = (op: string, pillarenv: string, name: string) => ({
+  const buildVersion = (op: string, pillarenv: string, name: string) => ({
     clock: 1,
     at: AT,
     op,
@@ -59,9 +59,9 @@ test('the history says where a pillar came from', async () => {
     name,
   });
   const items = [
-    version('create', 'collection:db', 'pg'),
-    version('move', 'base', 'pg'),
-    version('move', 'base', 'sql'),
+    buildVersion('create', 'collection:db', 'pg'),
+    buildVersion('move', 'base', 'pg'),
+    buildVersion('move', 'base', 'sql'),
   ];
   assert.match(
     await runWithResponse('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),

@@ -22,7 +22,7 @@ import { signInAsDoctor } from './key-sign-ins.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { renewSecrets } from './renew.ts';
-import { retry } from './retry.ts';
+import { retryWithProgress } from './retry.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
@@ -146,7 +146,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */
 export async function provision(site: Installation, canRemove = false): Promise<void> {
   await provisionReplicaSet(site);
-  await retry(site, 'the streams', () => provisionStreams(site, canRemove));
+  await retryWithProgress(site, 'the streams', () => provisionStreams(site, canRemove));
 }
 
 /**
@@ -155,9 +155,10 @@ export async function provision(site: Installation, canRemove = false): Promise<
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
   // On hosts, this check is part of the preparation.
-  if (site.config.kubernetes) await retry(site, 'MongoDB', () => requireExternalMongodbUsers(site));
-  await retry(site, 'MongoDB', () => initiateReplicaSet(site));
-  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
+  if (site.config.kubernetes)
+    await retryWithProgress(site, 'MongoDB', () => requireExternalMongodbUsers(site));
+  await retryWithProgress(site, 'MongoDB', () => initiateReplicaSet(site));
+  if (!usesSqlite(site)) await retryWithProgress(site, 'MongoDB', () => provisionMongodb(site));
 }
 
 /** The first half of `applyPlan`: starts the servers and creates their users, but not the streams. */
@@ -168,12 +169,12 @@ export async function startServers(
 ): Promise<void> {
   const servers = excludeInstances(listInstances(site, [...SERVERS, 'proxy']), postponed);
   await rollOut(site, servers, rollout, async () => {
-    await retry(site, 'MongoDB', () => initiateReplicaSet(site));
+    await retryWithProgress(site, 'MongoDB', () => initiateReplicaSet(site));
     await addSpareHost(site, rollout.installed);
   });
-  if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
-  await retry(site, 'Redis', () => provisionRedis(site));
-  await retry(site, 'the Sentinels', () => provisionSentinels(site));
+  if (!usesSqlite(site)) await retryWithProgress(site, 'MongoDB', () => provisionMongodb(site));
+  await retryWithProgress(site, 'Redis', () => provisionRedis(site));
+  await retryWithProgress(site, 'the Sentinels', () => provisionSentinels(site));
 }
 
 /** The second half of `applyPlan`: streams and services. */
@@ -182,11 +183,11 @@ export async function startServices(
   rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
-  await retry(site, 'the streams', () => provisionStreams(site, false));
+  await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, excludeInstances(listInstances(site, SERVICES), postponed), rollout);
   // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
-  await retry(site, 'the API', async () => {
+  await retryWithProgress(site, 'the API', async () => {
     const api = await findApiUrl(site);
     // Avoid the operator's sign-in, which may have expired by now.
     doctor ??= await signInAsDoctor(site, api);

@@ -38,7 +38,7 @@ export function retirePreviousCas(secrets: SecretsFolder, file: string): void {
 }
 
 /** @throws ColonnadeError `misconfigured` if the hosts have not completed the previous step */
-export function requireLastStepApplied(
+export function requirePreviousCaStepApplied(
   secrets: SecretsFolder,
   renewed: readonly string[],
   credentials: readonly InstalledCredential[],

@@ -48,9 +48,9 @@ export function renewCa(secrets: SecretsFolder, name: string): void {
 export const isGeneratedCa = (pem: string): boolean =>
   new X509Certificate(pem).subject.startsWith('CN=Colonnade ');
 
-function signCa(secrets: SecretsFolder, name: string, title: string): string {
+function signCa(secrets: SecretsFolder, name: string, commonName: string): string {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
-  return sign(secrets, name, extensions, ['-days', '3650'], title);
+  return signCertificate(secrets, name, extensions, ['-days', '3650'], commonName);
 }
 
 /**
@@ -64,7 +64,7 @@ export function ensureCertificate(
   hosts: readonly string[],
   ca: CaName = 'ca',
 ) {
-  const caText = ensureCaCertificate(secrets, ca);
+  const caPem = ensureCaCertificate(secrets, ca);
   const file = `${name}.crt`;
   if (isCertificateDue(secrets, name, hosts, ca)) {
     const names = [...new Set(hosts)].map((host) => `${isIP(host) ? 'IP' : 'DNS'}:${host}`).join(',');
@@ -75,10 +75,13 @@ export function ensureCertificate(
       );
     }
     const extensions = [`subjectAltName=${names}`, ...SERVER_EXTENSIONS];
-    secrets.put(file, sign(secrets, name, extensions, [...buildSignerArgs(secrets, ca), '-days', '397']));
+    secrets.put(
+      file,
+      signCertificate(secrets, name, extensions, [...buildSignerArgs(secrets, ca), '-days', '397']),
+    );
   }
   return {
-    'ca.crt': caText,
+    'ca.crt': caPem,
     'tls.crt': `${secrets.get(file)}\n`,
     'tls.key': `${secrets.get(`${name}.key`)}\n`,
   };
@@ -91,7 +94,10 @@ export function ensureCertificate(
 export function issueSampleCertificate(secrets: SecretsFolder): string | undefined {
   const keyArgs = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', '/dev/null'];
   try {
-    return issue('a sample', 'sample', SERVER_EXTENSIONS, [...keyArgs, ...buildSignerArgs(secrets, 'ca')]);
+    return issueCertificate('a sample', 'sample', SERVER_EXTENSIONS, [
+      ...keyArgs,
+      ...buildSignerArgs(secrets, 'ca'),
+    ]);
   } catch {
     return undefined;
   }
@@ -114,27 +120,31 @@ export function isCertificateDue(
   );
 }
 
-function sign(
+function signCertificate(
   secrets: SecretsFolder,
   name: string,
   extensions: readonly string[],
   extraArgs: readonly string[],
-  title = name,
+  commonName = name,
 ): string {
   secrets.get(`${name}.key`, () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
   });
-  return issue(`${name}.crt`, title, extensions, ['-key', secrets.path(`${name}.key`), ...extraArgs]);
+  return issueCertificate(`${name}.crt`, commonName, extensions, [
+    '-key',
+    secrets.path(`${name}.key`),
+    ...extraArgs,
+  ]);
 }
 
-function issue(
+function issueCertificate(
   label: string,
-  title: string,
+  commonName: string,
   extensions: readonly string[],
   extraArgs: readonly string[],
 ): string {
-  const subject = ['-subj', `/CN=${`Colonnade ${title}`.slice(0, 64)}`];
+  const subject = ['-subj', `/CN=${`Colonnade ${commonName}`.slice(0, 64)}`];
   const extensionArgs = ['subjectKeyIdentifier=hash', ...extensions].flatMap((extension) => [
     '-addext',
     extension,

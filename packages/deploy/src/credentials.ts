@@ -1,5 +1,5 @@
 // Traces the files of an installed process back to the files in `secrets` that they came from.
-import { readUserNkey } from '@colonnade/bus';
+import { parseUserNkey } from '@colonnade/bus';
 import { DOCTOR_RULE } from '@colonnade/contracts';
 import { derivePublicKey } from '@colonnade/identity';
 import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
@@ -23,7 +23,7 @@ const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
 const ROOT_KEY_FILES = Object.fromEntries(
   ROOT_KEY_NAMES.flatMap((name) => [
     [`kms-${name}`, name],
-    ...PROTECTED_KEY_EXTENSIONS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
+    ...PROTECTED_KEY_EXTENSIONS.map((extension) => [`${name}.${extension}`, `${name}.${extension}`]),
   ]),
 );
 
@@ -116,7 +116,7 @@ function extractNatsKeys(config: string): InstalledCredential[] {
   return [...config.matchAll(/# (\S+)\s+\{\s+nkey: "?(\w+)/gu)].map(([, user, publicKey]) => ({
     name: `${user}.nk`,
     text: undefined,
-    matches: (seed) => readUserNkey(seed).publicKey === publicKey,
+    matches: (seed) => parseUserNkey(seed).publicKey === publicKey,
   }));
 }
 

@@ -12,7 +12,7 @@ import { type DoctorFinding, runCheck, withDuration } from './doctor-finding.ts'
 import { listHealthProblems } from './health-problems.ts';
 import { checkClock, checkDisk, checkFilePermissions, checkSwap } from './hosts/checks.ts';
 import { checkConnectivity } from './hosts/connectivity.ts';
-import { checkStandbys, compareHooks } from './hosts/hooks.ts';
+import { checkHooksMatch, checkStandbys } from './hosts/hooks.ts';
 import { isRunning, readLog } from './hosts/install.ts';
 import { findMissingHosts } from './hosts/missing-hosts.ts';
 import {
@@ -28,8 +28,8 @@ import {
 import { checkIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { isNats } from './parts.ts';
-import { checkSealing } from './plain-masters.ts';
-import { checkProtector } from './root-key/check-protector.ts';
+import { checkSealedBridge } from './plain-masters.ts';
+import { checkRootKeyProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { checkExternalMongodb } from './servers/external-mongodb.ts';
 import { fetchAllPages, findApiUrl } from './servers/http.ts';
@@ -70,9 +70,11 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
     runCheck('storage of nats', () => checkNatsStorage(site)),
     checkAccess(site),
     checkExternalMongodb(site),
-    checkSealing(site),
+    checkSealedBridge(site),
     checkStandbys(site),
-    runners.length > 1 && !site.config.kubernetes ? runCheck('hooks', () => compareHooks(site, runners)) : [],
+    runners.length > 1 && !site.config.kubernetes
+      ? runCheck('hooks', () => checkHooksMatch(site, runners))
+      : [],
     ...filterReachable(site, site.hosts).flatMap((host) => [
       runCheck(`clock of ${host}`, () => checkClock(site, host)),
       runCheck(`disk of ${host}`, () => checkDisk(site, host)),
@@ -87,7 +89,7 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
       : [],
     checkBackups(site, streams),
     checkPlainKeys(site),
-    checkProtector(site),
+    checkRootKeyProtector(site),
   ]);
   return findings.flat();
 }
@@ -143,11 +145,11 @@ async function checkStreams(
 export function checkStream(site: Installation, stream: StreamInfo): string {
   const copies = listCurrentReplicas(site, stream).length;
   const expectedCopies = listHosts(site, 'nats').length;
-  const fill = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
-  const percent = Math.round((100 * fill.bytes) / fill.maxBytes);
-  const text = `${copies} of ${formatQuantity(expectedCopies, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
+  const usage = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
+  const percent = Math.round((100 * usage.bytes) / usage.maxBytes);
+  const text = `${copies} of ${formatQuantity(expectedCopies, 'copy', 'copies')}${usage.maxBytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < expectedCopies) throw new Error(text);
-  const problem = checkStreamUsage([fill], undefined)[0]?.problem;
+  const problem = checkStreamUsage([usage], undefined)[0]?.problem;
   if (problem && percent > MAX_FILL_PERCENT) throw new Error(`${text}. ${problem.detail}`);
   return text;
 }

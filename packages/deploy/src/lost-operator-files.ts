@@ -63,7 +63,7 @@ export function reportLostOperatorFiles(site: Installation, installed: readonly 
 }
 
 /** Writes files next to colonnade.yaml. They may hold credentials, so only their owner can read them. */
-export function writeOperatorSuppliedFiles({ dir }: Installation, files: readonly OperatorFile[]): void {
+export function writeOperatorFiles({ dir }: Installation, files: readonly OperatorFile[]): void {
   for (const { name, text, mode } of files)
     writePrivateFile(path.join(dir, name), text, mode === '700' ? 0o700 : 0o600);
 }

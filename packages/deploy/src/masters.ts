@@ -12,7 +12,7 @@ import { listGatewayEndpoints } from './config/gateway.ts';
 import { BRIDGE_NAME, buildRedisAclLines } from './config/redis.ts';
 import type { InstalledCredential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
-import { readInstalled } from './hosts/installed.ts';
+import { readInstalledInstances } from './hosts/installed.ts';
 import { adviseOnMissingHosts, recordMissingHosts } from './hosts/missing-hosts.ts';
 import {
   filterReachable,
@@ -21,7 +21,7 @@ import {
   listHosts,
   listInstances,
 } from './installation.ts';
-import { retry } from './retry.ts';
+import { retryWithProgress } from './retry.ts';
 import { formatRecoverHint } from './secrets.ts';
 import { callApi, fetchAllPages, findApiUrl } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
@@ -66,7 +66,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     const files = { 'users.acl': `${buildRedisAclLines(site).join('\n')}\n` };
     for (const redis of filterReachable(site, listInstances(site, ['redis'])))
       await replaceFiles(site, redis, files);
-    await retry(site, 'Redis', () => provisionRedis(site));
+    await retryWithProgress(site, 'Redis', () => provisionRedis(site));
     for (const advice of adviseOnMissingHosts(site)) site.print(advice);
   }
   return secrets.path(`masters/${id}`);
@@ -77,7 +77,10 @@ export async function addMaster(site: Installation, id: string): Promise<string>
  * @throws ColonnadeError `misconfigured` if that would change another user
  */
 async function assertOtherUsersUnchanged(site: Installation, id: string): Promise<void> {
-  const credentials = listInstalledCredentials(site, await readInstalled(site, listHosts(site, 'redis')));
+  const credentials = listInstalledCredentials(
+    site,
+    await readInstalledInstances(site, listHosts(site, 'redis')),
+  );
   await assertNoMasterLockedOut(site, credentials);
   const { lost, changed } = compareSecrets(site, credentials);
   // Otherwise the master would get a key that no merger has, or no key at all.
@@ -136,7 +139,7 @@ function hasRegisteredToken({ secrets }: Installation, id: string, tokenIds: rea
 }
 
 /** Returns instructions for each restored master whose local files no longer work. */
-export function listMastersToRenew(
+export function adviseOnRestoredMasters(
   site: Installation,
   masters: readonly { id: string; tokenIds: readonly string[] }[],
 ): string[] {

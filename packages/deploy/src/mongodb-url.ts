@@ -1,5 +1,5 @@
 // The URL under `mongodb` in colonnade.yaml.
-import { checkMongoPlace, type EstateLocation, parseEstateLocation } from '@colonnade/estate-store';
+import { assertValidMongoOptions, type EstateLocation, parseEstateLocation } from '@colonnade/estate-store';
 import { getErrorMessage } from './text.ts';
 
 export type MongoLocation = Extract<EstateLocation, { kind: 'mongodb' }>;
@@ -13,7 +13,7 @@ export function findMongoUrlProblem(url: string): string | undefined {
   if (!/^mongodb(?:\+srv)?:\/\/[^/?]+\/[^/?]+/u.test(url))
     return 'must name a database, as in mongodb://db-1.example,db-2.example/colonnade?replicaSet=rs0';
   try {
-    checkMongoPlace(parseMongoUrl(url));
+    assertValidMongoOptions(parseMongoUrl(url));
     return undefined;
   } catch (error) {
     return getErrorMessage(error);

@@ -3,19 +3,19 @@
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { listMastersLosingKey } from './bridge-key-usage.ts';
-import { requireLastStepApplied } from './ca-rotation.ts';
+import { requirePreviousCaStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
-import { checkAuditRoles } from './hosts/audit-roles.ts';
+import { assertAuditRolesUnchanged } from './hosts/audit-roles.ts';
 import { checkNewRunners } from './hosts/hooks.ts';
 import { computeDesiredState, type DesiredState } from './hosts/install.ts';
 import {
-  findInstalled,
+  findInstalledInstance,
   type InstalledInstance,
   listDroppedHosts,
   listKnownHosts,
   listSurplusInstances,
-  readInstalled,
+  readInstalledInstances,
 } from './hosts/installed.ts';
 import { recordMissingHosts } from './hosts/missing-hosts.ts';
 import { warnAboutPlacement } from './hosts/placement-risks.ts';
@@ -87,12 +87,12 @@ export async function planDeployment(
   site.print(`checking ${site.hosts.join(', ')}`);
   await recordMissingHosts(site);
   const release = await checkHosts(site);
-  const installed = await readInstalled(site);
+  const installed = await readInstalledInstances(site);
   assertNewHostsReachable(site, installed);
   assertMoveTargetsReachable(site, installed);
   await checkExternalEstate(site, installed, renewed);
   keepKnownAddresses(site, installed);
-  checkAuditRoles(site, installed);
+  assertAuditRolesUnchanged(site, installed);
   await checkNewRunners(site, installed);
   await checkTokenRetirement(site, renewed, installed);
   const credentials = listInstalledCredentials(site, installed);
@@ -101,7 +101,7 @@ export async function planDeployment(
     renewed,
     credentials.map(({ name }) => name),
   );
-  requireLastStepApplied(site.secrets, renewed, credentials);
+  requirePreviousCaStepApplied(site.secrets, renewed, credentials);
   const { lost, changed, notes } = compareSecrets(site, credentials);
   const missing = lost.filter((name) => !renewed.includes(name));
   if (missing.length > 0) {
@@ -282,7 +282,7 @@ function listProcessChanges(
   { installed, release }: Pick<DeploymentPlan, 'installed' | 'release'>,
 ): DeploymentChange[] {
   return filterReachable(site, listInstances(site)).flatMap((instance) => {
-    const current = findInstalled(installed, instance);
+    const current = findInstalledInstance(installed, instance);
     const change = describeInstanceChange(computeDesiredState(site, instance, release, current), current);
     return change === undefined ? [] : { where: instance.host, what: getInstanceName(instance), change };
   });

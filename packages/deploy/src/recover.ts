@@ -1,9 +1,9 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, listInstalledCredentials, listLostCaKeys } from './compare-secrets.ts';
 import { listInstalledKeyIds } from './credentials.ts';
-import { readInstalled } from './hosts/installed.ts';
+import { readInstalledInstances } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
-import { listLostOperatorFiles, writeOperatorSuppliedFiles } from './lost-operator-files.ts';
+import { listLostOperatorFiles, writeOperatorFiles } from './lost-operator-files.ts';
 import { requireHosts } from './plan.ts';
 import { listRootKeyIds } from './root-key/keys.ts';
 
@@ -19,7 +19,7 @@ export async function recoverFiles(
   const { secrets } = site;
   // Read the hosts that have both keys first, because during a root key rotation only they have the new one.
   const hasBothKeys = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
-  const installed = (await readInstalled(site)).toSorted(
+  const installed = (await readInstalledInstances(site)).toSorted(
     (a, b) => hasBothKeys(b.files) - hasBothKeys(a.files),
   );
   const credentials = listInstalledCredentials(site, installed);
@@ -44,7 +44,7 @@ export async function recoverFiles(
     recovered.push(name);
   }
   const operatorFiles = listLostOperatorFiles(site, installed);
-  writeOperatorSuppliedFiles(site, operatorFiles);
+  writeOperatorFiles(site, operatorFiles);
   for (const { name } of operatorFiles) {
     site.print(`recovered ${name}`);
     recovered.push(name);

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
+import { poll, retry } from '@colonnade/service-kit/retry';
 import type { Installation } from './installation.ts';
 import { getErrorMessage } from './text.ts';
 
@@ -10,7 +10,7 @@ const REPORT_INTERVAL_MS = 20_000;
  * Retries for up to three minutes, and periodically reports what it is waiting for.
  * @throws ColonnadeError `unavailable` with the last error; a `misconfigured` error from `work` is rethrown immediately
  */
-export async function retry<T>(
+export async function retryWithProgress<T>(
   { print, signal }: Installation,
   label: string,
   work: () => Promise<T>,
@@ -25,9 +25,7 @@ export async function retry<T>(
     lastReportMs = performance.now();
   };
   try {
-    return await retryFor({ timeoutMs: TIMEOUT_MS, pause: 500, signal, isTransient, onFailure }, () =>
-      work(),
-    );
+    return await retry({ timeoutMs: TIMEOUT_MS, pause: 500, signal, isTransient, onFailure }, () => work());
   } catch (error) {
     if (!isTransient(error) || signal.aborted) throw error;
     throw new ColonnadeError('unavailable', `gave up ${await explain(error)}`);
@@ -44,13 +42,13 @@ function isTransient(error: unknown): boolean {
  */
 export async function tryUntilTimeout(
   { signal }: Installation,
-  limitMs: number,
+  timeoutMs: number,
   work: () => Promise<unknown>,
   intervalMs = 500,
 ): Promise<string | undefined> {
   let failure: string | undefined;
   // The last attempt begins after the limit, so that `work` gets all of that time.
-  await poll({ timeoutMs: limitMs + intervalMs, pause: intervalMs, signal }, async () => {
+  await poll({ timeoutMs: timeoutMs + intervalMs, pause: intervalMs, signal }, async () => {
     failure = await work().then(() => undefined, getErrorMessage);
     return failure === undefined;
   });

@@ -8,7 +8,7 @@ import {
   readLog,
   restartInstance,
 } from './hosts/install.ts';
-import { findInstalled, type InstalledInstance } from './hosts/installed.ts';
+import { findInstalledInstance, type InstalledInstance } from './hosts/installed.ts';
 import type { Release } from './hosts/release.ts';
 import { updateInstance } from './hosts/update.ts';
 import {
@@ -20,7 +20,7 @@ import {
   listInstances,
 } from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
-import { retry, tryUntilTimeout } from './retry.ts';
+import { retryWithProgress, tryUntilTimeout } from './retry.ts';
 import { canReachNats, checkNatsStorage } from './servers/nats.ts';
 import { probeInstance } from './servers/probe.ts';
 
@@ -53,7 +53,7 @@ export async function rollOut(
   const suspects = await filterAsync(
     unready,
     async (instance) =>
-      findInstalled(rollout.installed, instance) !== undefined &&
+      findInstalledInstance(rollout.installed, instance) !== undefined &&
       (isOutdated(site, instance, rollout) || (await isRepairCandidate(site, instance))) &&
       (await isRunning(site, instance)),
   );
@@ -74,7 +74,7 @@ export async function rollOut(
  * @throws ColonnadeError `unavailable` with the tail of its log
  */
 export async function waitUntilReady(site: Installation, instance: Instance): Promise<void> {
-  await retry(
+  await retryWithProgress(
     site,
     describeInstance(instance),
     () => probeInstance(site, instance),
@@ -110,11 +110,11 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
  * @returns the restarted processes
  */
 async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: Rollout) {
-  const limitMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
-  if (suspects.length > 0 && limitMs > 0)
+  const timeoutMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
+  if (suspects.length > 0 && timeoutMs > 0)
     site.print(`waiting for ${suspects.map(describeInstance).join(', ')}`);
   const failures = await Promise.all(
-    suspects.map((instance) => tryUntilTimeout(site, limitMs, () => assertWorking(site, instance))),
+    suspects.map((instance) => tryUntilTimeout(site, timeoutMs, () => assertWorking(site, instance))),
   );
   const stuck = suspects.filter((_, index) => failures[index] !== undefined);
   for (const instance of stuck) {
@@ -135,7 +135,7 @@ async function isRepairCandidate(site: Installation, { part, host }: Instance): 
 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */
 async function updateAndWait(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
-  const current = findInstalled(rollout.installed, instance);
+  const current = findInstalledInstance(rollout.installed, instance);
   const desired = computeDesiredState(site, instance, rollout.release, current);
   const waitsForServices =
     !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.digest;
@@ -171,7 +171,10 @@ function isWorking(site: Installation, instance: Instance): Promise<boolean> {
 }
 
 function isOutdated(site: Installation, instance: Instance, { release, installed }: Rollout): boolean {
-  return findInstalled(installed, instance)?.started !== computeDesiredState(site, instance, release).digest;
+  return (
+    findInstalledInstance(installed, instance)?.started !==
+    computeDesiredState(site, instance, release).digest
+  );
 }
 
 async function filterAsync(

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
+import { createUserNkey, parseUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
@@ -68,7 +68,7 @@ export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string
     put,
     remove: (name) => rmSync(getPath(name), { force: true }),
     find: (name) => (has(name) ? get(name) : undefined),
-    nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
+    nkey: (user) => parseUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
     adminToken: () =>
       get(
         'admin-token',

@@ -10,7 +10,7 @@ import { listHealthProblems } from '../src/health-problems.ts';
 import { evaluateSwap } from '../src/hosts/checks.ts';
 import { evaluateConnectivity } from '../src/hosts/connectivity.ts';
 import type { Installation } from '../src/installation.ts';
-import { evaluateSealing } from '../src/plain-masters.ts';
+import { evaluateSealedBridge } from '../src/plain-masters.ts';
 import { describeReadinessFailures } from '../src/servers/http.ts';
 import { requireSupportedNatsVersion } from '../src/servers/nats.ts';
 import { checkTokenLifetimes } from '../src/token-lifetimes.ts';
@@ -84,18 +84,18 @@ test('warns about a master that sent any merger a plain request within the last 
   const line = (master: string, day: number) =>
     `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
   const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);
-  const [finding, ...others] = evaluateSealing(metrics, 10 * 86_400_000);
+  const [finding, ...others] = evaluateSealedBridge(metrics, 10 * 86_400_000);
   assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
   assert.match(String(finding?.detail), /^west sends plain requests, the last at 1970-01-10T12:00/u);
-  assert.equal(evaluateSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
+  assert.equal(evaluateSealedBridge(metrics, 11 * 86_400_000)[0]?.warning, undefined);
 });
 
 test("warns while any merger answers on Salt.Box's channel", () => {
   const channel = (value: number) => `colonnade_merger_salt_box_enabled{service="pillar-merger"} ${value}\n`;
-  const [finding, ...others] = evaluateSealing(channel(0) + channel(1), 0);
+  const [finding, ...others] = evaluateSealedBridge(channel(0) + channel(1), 0);
   assert.deepEqual([finding?.warning, others], [true, []]);
   assert.match(String(finding?.detail), /Salt\.Box's channel/u);
-  assert.equal(evaluateSealing(channel(0), 0)[0]?.warning, undefined);
+  assert.equal(evaluateSealedBridge(channel(0), 0)[0]?.warning, undefined);
 });
 
 test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {

@@ -38,10 +38,10 @@ async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void
     await temp[Symbol.asyncDispose]();
   });
   process.env.PATH = `${path.dirname((await findTestServer('nats')).path)}${path.delimiter}${env.PATH}`;
-  const description = path.join(temp.path, 'colonnade.yaml');
-  await writeFile(description, 'hosts: [a.example]\nrelease: r.tar.gz\n');
+  const configFile = path.join(temp.path, 'colonnade.yaml');
+  await writeFile(configFile, 'hosts: [a.example]\nrelease: r.tar.gz\n');
   const stop = new AbortController();
-  const site = openInstallation(description, {
+  const site = openInstallation(configFile, {
     version: '0',
     signal: stop.signal,
     print() {},

@@ -169,8 +169,8 @@ test('a backup has the state of every part', async (t) => {
       .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
   );
   const estate = `export STORE_URL='sqlite://${STATE_ROOT}/pillar-api/estate.db'`;
-  const copyOfStream = ["export KMS_STATE='stream'", `export KMS_STATE_DIR='${STATE_ROOT}/crypto-kms'`];
-  assert.deepEqual(outsideFolders, [...copyOfStream, estate, estate]);
+  const kmsStateLines = ["export KMS_STATE='stream'", `export KMS_STATE_DIR='${STATE_ROOT}/crypto-kms'`];
+  assert.deepEqual(outsideFolders, [...kmsStateLines, estate, estate]);
 });
 
 test('Redis has the settings of infra/redis', async (t) => {

@@ -17,7 +17,7 @@ import { listInstances, openInstallation } from '../src/installation.ts';
 import {
   listLostOperatorFiles,
   reportLostOperatorFiles,
-  writeOperatorSuppliedFiles,
+  writeOperatorFiles,
 } from '../src/lost-operator-files.ts';
 import { getConfigDir, isService } from '../src/parts.ts';
 import { describeInstanceChange } from '../src/plan.ts';
@@ -72,18 +72,18 @@ test("recovers all of the operator's files from the hosts, and nothing else", { 
   assert.deepEqual(listLostOperatorFiles(site, installed), []);
   remove('files');
   remove('hooks.d');
-  const draft: InstalledInstance = {
+  const withTempFile: InstalledInstance = {
     part: 'crypto-kms',
     host: 'a',
     files: { 'kms-root-key.77': 'k' },
     started: '',
   };
-  const lost = listLostOperatorFiles(site, [...installed, ...installed, draft]);
+  const lost = listLostOperatorFiles(site, [...installed, ...installed, withTempFile]);
   assert.deepEqual(
     lost.toSorted((a, b) => a.name.localeCompare(b.name)),
     OPERATOR_FILES,
   );
-  writeOperatorSuppliedFiles(site, lost);
+  writeOperatorFiles(site, lost);
   for (const instance of installed) assert.deepEqual(buildInstanceFiles(site, instance), instance.files);
   assert.equal(statSync(getPath('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });

@@ -14,7 +14,7 @@ import {
 import type { BackupManifest } from '../src/backup/manifest.ts';
 import { renderScrapeConfig } from '../src/client-configs.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
+import { assertAuditRolesUnchanged } from '../src/hosts/audit-roles.ts';
 import { adviseOnHooks } from '../src/hosts/hooks.ts';
 import { computeDesiredState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
@@ -93,7 +93,10 @@ test('refuses to move a service if all of its new hosts are unreachable', { skip
 test('an audit log can move, but not change its role', { skip }, async (t) => {
   const installed = buildInstalled(await createSite(t, THREE_HOSTS), 'audit-sink');
   const moveTo = async (hosts: string) =>
-    checkAuditRoles(await createSite(t, `${THREE_HOSTS}instances: {audit-sink: [${hosts}]}`), installed);
+    assertAuditRolesUnchanged(
+      await createSite(t, `${THREE_HOSTS}instances: {audit-sink: [${hosts}]}`),
+      installed,
+    );
   await assert.rejects(moveTo('c, a'), /a writes the first audit log/u);
   await assert.rejects(moveTo('b, c'), /b writes the copy/u);
   await moveTo('c, b');

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { requireLastStepApplied } from '../src/ca-rotation.ts';
+import { requirePreviousCaStepApplied } from '../src/ca-rotation.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { BRIDGE_NAME } from '../src/config/redis.ts';
 import { extractCredentials } from '../src/credentials.ts';
@@ -61,7 +61,11 @@ test('a master can verify Redis after every step, and the old CA is gone at the 
   await connect(reissued, trusting['ca.crt']);
   await assert.rejects(connect(reissued, old['ca.crt']));
   const continueFrom = (onHost: FileMap) =>
-    requireLastStepApplied(site.secrets, ['ca.crt'], extractCredentials({ part: 'redis', host }, onHost));
+    requirePreviousCaStepApplied(
+      site.secrets,
+      ['ca.crt'],
+      extractCredentials({ part: 'redis', host }, onHost),
+    );
   assert.throws(() => continueFrom(trusting), /without --renew first/u);
   continueFrom(reissued);
 

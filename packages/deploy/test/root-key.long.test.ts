@@ -46,8 +46,8 @@ async function prepare(t: TestContext) {
   const getPath = (name: string) => path.join(temp.path, name);
   const recovery = [await createRecoveryKey(getPath('recovery'))];
   const commands = { recovery, wrap: CIPHER, unwrap: `${CIPHER} -d` };
-  const open = (description: object, recoveryKey?: string) => {
-    writeFileSync(getPath('colonnade.yaml'), stringify(description));
+  const open = (config: object, recoveryKey?: string) => {
+    writeFileSync(getPath('colonnade.yaml'), stringify(config));
     return openInstallation(getPath('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
@@ -73,14 +73,14 @@ function listKmsCredentials(site: Installation) {
 }
 
 describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
-  for (const [runtime, description] of Object.entries({ SYSTEMD, KUBERNETES })) {
+  for (const [runtime, config] of Object.entries({ SYSTEMD, KUBERNETES })) {
     test(`${runtime}: no file holds the formerly plain key, and age alone can recover it`, async (t) => {
       const { getPath, commands, open, sh } = await prepare(t);
-      const plain = open(description);
+      const plain = open(config);
       writeDeploymentFiles(plain, getPath('out'));
       const key = plain.secrets.rootKey();
       const findCopies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
-      const protectedConfig = { ...description, root_key: commands };
+      const protectedConfig = { ...config, root_key: commands };
       assert.throws(
         () => writeDeploymentFiles(open(protectedConfig), getPath('out')),
         /add --recovery-key FILE/u,
@@ -96,7 +96,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       assert.equal(await sh(`${commands.unwrap} <secrets/root-key.wrapped`), key);
       assert.equal(getRootKeyId(open(protectedConfig)), computeDigest(key));
       assert.throws(
-        () => writeDeploymentFiles(open(description), getPath('out')),
+        () => writeDeploymentFiles(open(config), getPath('out')),
         /is protected, but colonnade\.yaml has no/u,
       );
       assert.throws(plain.secrets.rootKey, /is protected/u);

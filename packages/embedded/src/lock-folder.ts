@@ -38,8 +38,8 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
 function makeFolder(dir: string): void {
   try {
     mkdirSync(dir, { mode: 0o700 });
-  } catch (cause) {
-    const error = cause as NodeJS.ErrnoException;
+  } catch (caught) {
+    const error = caught as NodeJS.ErrnoException;
     if (error.code === 'EEXIST') return;
     if (error.code !== 'ENOENT' || path.dirname(dir) === dir) throw createFolderError(dir, error);
     makeFolder(path.dirname(dir));

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
+import { createUserNkey, parseUserNkey, type UserNkey } from '@colonnade/bus';
 import {
   BUS_USERS,
   type BusUser,
@@ -71,7 +71,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
       BusUser,
       string
     >,
-    busNkeys: Object.fromEntries(bus.map(([user, secret]) => [user, readUserNkey(secret.text)])) as Record<
+    busNkeys: Object.fromEntries(bus.map(([user, secret]) => [user, parseUserNkey(secret.text)])) as Record<
       BusUser,
       UserNkey
     >,

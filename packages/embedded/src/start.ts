@@ -68,8 +68,8 @@ export async function start(options: StartOptions): Promise<void> {
   if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
   warnIfInvalidCompatibility(env.COMPATIBILITY, report);
   const signals = watchSignals();
-  const redisUsers = path.join(dir, 'redis-users');
-  await mkdir(redisUsers, { recursive: true, mode: 0o700 });
+  const redisUsersDir = path.join(dir, 'redis-users');
+  await mkdir(redisUsersDir, { recursive: true, mode: 0o700 });
   const warnings: string[] = [];
   const recordExchangeWarning = ({ message }: Error): undefined => {
     warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
@@ -79,7 +79,7 @@ export async function start(options: StartOptions): Promise<void> {
       dir,
       report,
       mergers: options.mergers,
-      redisUsers: await readRedisUsers(redisUsers),
+      redisUsers: await readRedisUsers(redisUsersDir),
       httpPort: options.httpPort,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
@@ -98,7 +98,7 @@ export async function start(options: StartOptions): Promise<void> {
           AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
           ...settings
         } = getForwardedSettings(name, env);
-        return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsers } : settings;
+        return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsersDir } : settings;
       },
     }),
   );
@@ -109,7 +109,7 @@ export async function start(options: StartOptions): Promise<void> {
   });
   // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
   // master's password.
-  cleanup.use(await watchRedisUsers(redisUsers, stack.redis, report));
+  cleanup.use(await watchRedisUsers(redisUsersDir, stack.redis, report));
   warnings.push(...(await listReadinessWarnings(stack)));
   const stopRequested = signals.waitForStop();
   if (options.once) {

@@ -34,7 +34,7 @@ export function convertMinionFiles(
     addRecord(records, problems, file, { kind: 'minion', master, id });
     addPillars(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {
       secrets,
-      sealed: matchedSecretGlobs,
+      matchedSecretGlobs,
       notes,
     });
   }
@@ -58,9 +58,9 @@ export function addPillars(
   pillars: ValueObject,
   {
     secrets,
-    sealed: matchedSecretGlobs,
+    matchedSecretGlobs,
     notes,
-  }: { secrets: readonly string[]; sealed: Set<string>; notes: FileWarning[] },
+  }: { secrets: readonly string[]; matchedSecretGlobs: Set<string>; notes: FileWarning[] },
 ): void {
   for (const key of Object.keys(pillars).sort()) {
     const name = decodeOutlineKey(key);

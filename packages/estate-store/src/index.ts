@@ -3,7 +3,7 @@ export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
 export type { MongoInspection } from './mongo/inspect.ts';
 export { inspectMongo, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
-export { buildClientOptions as checkMongoPlace } from './mongo/options.ts';
+export { buildClientOptions as assertValidMongoOptions } from './mongo/options.ts';
 export { buildApiRole, buildMergerRole, type RoleCommand } from './mongo/roles.ts';
 export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteResult } from './mutations/batch.ts';

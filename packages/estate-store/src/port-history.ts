@@ -18,7 +18,7 @@ export type ScopePage = {
 };
 
 /** The retention policy for each pillar's history. The current version is always kept. */
-export type Retention = {
+export type RetentionPolicy = {
   /** The number of newest versions to keep, including the current one. Undefined keeps all. */
   keep: number | undefined;
   /**
@@ -86,7 +86,7 @@ export interface HistoryStore {
    * advance the clock.
    */
   trimHistory(
-    retention: Retention,
+    retention: RetentionPolicy,
     page: { after: string | undefined },
   ): Promise<{ removed: number; next: string | undefined }>;
 }

@@ -331,22 +331,22 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     await insert([...documents, rootDocument('secret', { $enc }, { is_secret: true })], 'theirs');
     const first = await planAdoption({ ...options, ...FOREIGN_SOURCE });
     // During the adoption, another writer creates a pillar that collides with one of the last documents.
-    let isTaken: Promise<unknown> | undefined;
+    let collidingInsert: Promise<unknown> | undefined;
     const onCommand = ({ commandName, command }: { commandName: string; command: Document }) => {
       if (commandName !== 'insert' || command.insert !== 'pillars') return;
-      isTaken ??= db
+      collidingInsert ??= db
         .collection('pillars')
         .insertOne({ ...rootDocument('n109'), pid: 'p1', tick: Long.fromNumber(1) });
     };
     // Pause the adoption until the colliding pillar has been written.
     const { insertMany } = Collection.prototype;
     t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...args: unknown[]) {
-      await isTaken;
+      await collidingInsert;
       return await Reflect.apply(insertMany, this, args);
     });
     const interruptedAdoption = adopt({ ...options, ...FOREIGN_SOURCE, confirm: first.confirm, onCommand });
     await assertRefused(interruptedAdoption, 'already_exists', /a record with this key already exists/u);
-    await isTaken;
+    await collidingInsert;
     await db.collection('pillars').deleteOne({ pid: 'p1' });
     await using store = await openMongoStore(options);
     await store.closeKids(['core-kek-v1']);

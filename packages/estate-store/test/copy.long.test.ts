@@ -37,7 +37,7 @@ const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegE
     return true;
   });
 
-function create(pid: string, text = '1', overrides: object = {}): Mutation {
+function createPillar(pid: string, text = '1', overrides: object = {}): Mutation {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   return {
     kind: 'pillar.create',
@@ -108,10 +108,10 @@ async function seedEstate(store: EstateStore): Promise<void> {
       },
     },
   );
-  await write(store, ...VALUES.map((text, i) => create(`p${i}`, text)));
+  await write(store, ...VALUES.map((text, i) => createPillar(`p${i}`, text)));
   await write(
     store,
-    create('c', '"x"', { tgtType: 'collection', tgtId: 'a', pillarenv: 'collection:a;user:ada' }),
+    createPillar('c', '"x"', { tgtType: 'collection', tgtId: 'a', pillarenv: 'collection:a;user:ada' }),
   );
   const minions = [{ master: 'm1', id: 'web1' }];
   const task = { id: 'k1', templateId: 'tpl', minions, collections: ['m'], expiresAtMs: 77 };
@@ -133,18 +133,18 @@ async function seedEstate(store: EstateStore): Promise<void> {
   };
   await write(store, { kind: 'service.put', expect: 'absent', record: service });
   await write(store, { kind: 'task.setState', id: 'k2', expectTick: undefined, state: 'failed' });
-  await write(store, create('gone'), create('é'), create('🦊'), create('\uffff'));
+  await write(store, createPillar('gone'), createPillar('é'), createPillar('🦊'), createPillar('\uffff'));
   await write(store, { kind: 'pillar.delete', pid: 'gone', expectTick: undefined });
   const savedResponse = { ...SAVED_RESPONSE, expiresAtMs: Date.now() + 3_600_000 };
   await store.write({
-    mutations: [create('idem')],
+    mutations: [createPillar('idem')],
     events: [],
     by: 'ada',
     atMs: 6,
     idempotency: savedResponse,
   });
   await store.acquireLease('relay', 'r1', 60_000);
-  await write(store, create('sealed', '{"$enc":{"kid":"k2"}}', { isSecret: true }));
+  await write(store, createPillar('sealed', '{"$enc":{"kid":"k2"}}', { isSecret: true }));
   await store.closeKids(['k1']);
   await store.writeRewrap(REWRAP);
 }
@@ -222,15 +222,15 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     for (const location of [second, third]) {
       await using copy = await open(location);
       assert.deepEqual(await dump(copy), before);
-      await assertRefused(write(copy, create('gone')), 'conflict', /pid was used before/u);
-      const { clock } = await write(copy, create('new'));
+      await assertRefused(write(copy, createPillar('gone')), 'conflict', /pid was used before/u);
+      const { clock } = await write(copy, createPillar('new'));
       assert.ok(
         clock.tick > toMongoReport.from.tick + 1_000_000 &&
           clock.incarnation !== toMongoReport.from.incarnation,
       );
       const repeatedRequest = { ...SAVED_RESPONSE, response: null, expiresAtMs: Date.now() + 1000 };
       const replay = await copy.write({
-        mutations: [create('x')],
+        mutations: [createPillar('x')],
         events: [],
         by: 'a',
         atMs: 1,
@@ -273,7 +273,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       await using store = await open(source);
       let pendingWrite: Promise<unknown> | undefined;
       const onProgress = async () => {
-        pendingWrite ??= write(store, create('late'));
+        pendingWrite ??= write(store, createPillar('late'));
         await pendingWrite;
       };
       const target = kind === 'sqlite' ? newMongoLocation() : newSqliteLocation();
@@ -308,7 +308,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       assert.ok(await copyStore(source, target));
       await using copy = await open(target);
       assert.deepEqual(await copy.readClosedKids(), ['k1', 'k3']);
-      const lateMutation = create('late', '{"$enc":{"kid":"k1"}}', { isSecret: true });
+      const lateMutation = createPillar('late', '{"$enc":{"kid":"k1"}}', { isSecret: true });
       await assertRefused(write(copy, lateMutation), 'conflict', /which is barred/u);
     });
   }
@@ -354,11 +354,11 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     await using earlyStore = await openMongoStore(target);
     let outcome: Promise<unknown> | undefined;
     const onProgress = async () => {
-      outcome ??= write(earlyStore, create('x')).catch((error: { code: string }) => error.code);
+      outcome ??= write(earlyStore, createPillar('x')).catch((error: { code: string }) => error.code);
       await outcome;
     };
     await copyStore(source, target, { onProgress });
     assert.equal(await outcome, 'unavailable');
-    assert.ok((await write(earlyStore, create('y'))).clock.tick > 1_000_000);
+    assert.ok((await write(earlyStore, createPillar('y'))).clock.tick > 1_000_000);
   });
 });

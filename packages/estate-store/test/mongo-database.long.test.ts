@@ -11,7 +11,7 @@ import { parseValue } from '@colonnade/value';
 import { type CommandStartedEvent, type Db, FindCursor, Int32, Long, MongoClient, ObjectId } from 'mongodb';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
-function create(store: EstateStore, pid: string, value = parseValue('"x"'), isSecret = false) {
+function createPillar(store: EstateStore, pid: string, value = parseValue('"x"'), isSecret = false) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const record = { ...target, pid, name: pid, value, isSecret };
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [], by: 'ada', atMs: 1 });
@@ -71,7 +71,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     const sealed = { v: 1, alg: 'A256GCM', kid: 'core-kek-v1', nonce_b64: 'AAAA', ct_b64: 'BBBB' };
     const wrapped = { dek_wrap_alg: 'A256GCM', dek_wrap_nonce_b64: 'CC', dek_wrapped_b64: 'DD' };
     const value = parseValue(JSON.stringify({ $enc: { ...sealed, ...wrapped } }));
-    await create(store, 'p1', value, true);
+    await createPillar(store, 'p1', value, true);
     const document: Record<string, unknown> = (await db.collection('pillars').findOne({})) ?? {};
     const { _id, created_at, updated_at, ...rest } = document;
     assert.ok(_id instanceof ObjectId && created_at instanceof Date && updated_at instanceof Date);
@@ -109,7 +109,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
         by: 'ada',
         atMs: 1,
       });
-    await create(store, 'p1', parseValue('{"a\\u0000":1}'));
+    await createPillar(store, 'p1', parseValue('{"a\\u0000":1}'));
     assert.ok((await readFieldNames()).includes('value_json') && !(await readFieldNames()).includes('value'));
     await update('{"a":1}');
     assert.ok(!(await readFieldNames()).includes('value_json') && (await readFieldNames()).includes('value'));
@@ -133,7 +133,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     const key = { tgt_type: 1, tgt_id: 1, name: 1, pillarenv: 1 } as const;
     await db.collection('pillars').createIndex(key, { unique: true, name: 'of_another' });
     await using store = await openMongoStore(options);
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     const names = (await db.collection('pillars').indexes()).map(({ name }) => name);
     assert.equal(names.filter((name) => name?.includes('tgt_type')).length, 0);
     assert.equal((await store.findPillar('root', 'root', 'p1', 'base'))?.pid, 'p1');
@@ -147,7 +147,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       await db.collection('pillars').dropIndex('of_another');
     }
     await using store = await openMongoStore(options);
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
   });
 
   test('accepts the next schema, but writers and readers refuse a later one even when already open', async () => {
@@ -156,7 +156,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     await reader.ping();
     await db.collection('colonnade_meta').updateOne({}, { $inc: { schema_version: 1 } });
     await using reopened = await openMongoStore(options);
-    await create(reopened, 'p0');
+    await createPillar(reopened, 'p0');
     await readSnapshot(reader);
     await db.collection('colonnade_meta').updateOne({}, { $set: { schema_version: 99 } });
     await assertRefused(
@@ -165,7 +165,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       /schema 99, but this release supports only up to \d+:/u,
     );
     await assertRefused(readSnapshot(reader), 'misconfigured', /schema 99/u);
-    await assertRefused(create(store, 'p1'), 'misconfigured', /schema 99/u);
+    await assertRefused(createPillar(store, 'p1'), 'misconfigured', /schema 99/u);
   });
 
   test("opening a store does not adopt another program's pillars", async () => {
@@ -176,7 +176,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
 
   test("another program's writes appear in the next snapshot, and a non-JSON value fails its scope", async () => {
     await using store = await openMongoStore(options);
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     const { insertedId } = await db
       .collection<object>('pillars')
       .insertOne(buildForeignDocument('a', { n: 1, f: 1.5 }));
@@ -185,7 +185,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       { pid: pillar?.pid, value: pillar?.value, createdBy: pillar?.createdBy, tick: pillar?.tick },
       { pid: String(insertedId), value: parseValue('{"f":1.5,"n":1}'), createdBy: 'eve', tick: 0 },
     );
-    await assertRefused(create(store, 'a'), 'already_exists', /a pillar with this name/u);
+    await assertRefused(createPillar(store, 'a'), 'already_exists', /a pillar with this name/u);
     await db.collection<object>('pillars').insertOne(buildForeignDocument('b', new Date()));
     await assertRefused(readSnapshot(store, ['base']), 'internal', /a type that JSON does not support/u);
     await readSnapshot(store, ['prod']);
@@ -193,8 +193,8 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
 
   test('a store that saw newer data refuses an older copy restored without a new incarnation', async () => {
     await using store = await openMongoStore(options);
-    await create(store, 'p1');
-    await create(store, 'p2');
+    await createPillar(store, 'p1');
+    await createPillar(store, 'p2');
     await readSnapshot(store);
     await db.collection('colonnade_meta').updateOne({}, { $set: { tick: Long.fromNumber(1) } });
     await assertRefused(readSnapshot(store), 'unavailable', /clock went back/u);
@@ -204,7 +204,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
 
   test('deletes expired change lists', async () => {
     await using store = await openMongoStore({ ...options, changeTicksKept: 5 });
-    await Promise.all(Array.from({ length: 300 }, (_, i) => create(store, `p${i}`)));
+    await Promise.all(Array.from({ length: 300 }, (_, i) => createPillar(store, `p${i}`)));
     const remainingCount = await db.collection('colonnade_changes').countDocuments();
     assert.ok(remainingCount < 120, `${remainingCount} are left`);
   });
@@ -212,7 +212,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
   test('a refused write does not affect the writes queued with it', async () => {
     await using store = await openMongoStore(options);
     const pids = ['a', 'b', 'a', 'c', 'd'];
-    const outcomes = await Promise.allSettled(pids.map((pid) => create(store, pid)));
+    const outcomes = await Promise.allSettled(pids.map((pid) => createPillar(store, pid)));
     assert.deepEqual(
       outcomes.map((outcome) =>
         outcome.status === 'fulfilled' ? outcome.value.clock.tick : outcome.reason.code,
@@ -256,7 +256,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
   for (const lockedCollection of ['colonnade_meta', 'pillars']) {
     test(`a writer that died during a transaction on ${lockedCollection} blocks others for a second rather than a minute`, async () => {
       await using store = await openMongoStore(options);
-      await create(store, 'p1');
+      await createPillar(store, 'p1');
       await using session = client.startSession();
       const hold = async () => {
         session.startTransaction();

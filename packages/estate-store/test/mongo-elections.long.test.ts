@@ -12,7 +12,7 @@ const ELECTION_TIMEOUT_MS = 2000;
 const WRITE_TIMEOUT_MS = 5000;
 const WAIT = { limitMs: 60_000 };
 
-function create(store: EstateStore, pid: string) {
+function createPillar(store: EstateStore, pid: string) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const record = { ...target, pid, name: pid, value: 'x', isSecret: false };
   const event = { type: 't', subject: 's', data: pid };
@@ -32,7 +32,7 @@ function startWriting(store: EstateStore, name: string) {
   let stopped = false;
   const run = async () => {
     for (let i = 0; !stopped; i++) {
-      const code = await captureErrorCode(create(store, `${name}-${i}`));
+      const code = await captureErrorCode(createPillar(store, `${name}-${i}`));
       codes.add(code);
       if (code === 'ok') acked.add(`${name}-${i}`);
       // Back off after a failure, as a real caller would.
@@ -62,14 +62,14 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     await using store = await start();
     await using reader = await openMongoReader(options);
     const lanes = ['a', 'b', 'c'].map((name) => startWriting(store, name));
-    const acked = () => new Set(lanes.flatMap((lane) => [...lane.acked]));
+    const getAckedPids = () => new Set(lanes.flatMap((lane) => [...lane.acked]));
     const waitForMoreWrites = (baseline: number) =>
-      waitFor('more writes', () => acked().size > baseline + 10, WAIT);
+      waitFor('more writes', () => getAckedPids().size > baseline + 10, WAIT);
     for (let round = 0; round < 3; round++) {
-      await waitForMoreWrites(acked().size);
-      const primary = await replicaSet.primary();
+      await waitForMoreWrites(getAckedPids().size);
+      const primary = await replicaSet.waitForPrimary();
       await primary.kill('SIGKILL');
-      await waitForMoreWrites(acked().size);
+      await waitForMoreWrites(getAckedPids().size);
       await primary.restart();
     }
     for (const lane of lanes) await lane.stop();
@@ -78,7 +78,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
     const { clock, scopes } = await waitFor('a snapshot', () => reader.snapshot(query), WAIT);
     const storedPids = new Set(scopes.get('base')?.map(({ pid }) => pid));
-    assert.deepEqual([...acked().difference(storedPids)], []);
+    assert.deepEqual([...getAckedPids().difference(storedPids)], []);
     assert.equal(clock.tick, storedPids.size, 'one tick for each write that is there');
   });
 
@@ -94,7 +94,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
       await using _stopped = { [Symbol.asyncDispose]: async () => void (await stopLanes()) };
       await waitFor('writes', () => lanes.every(({ acked }) => acked.size > 3), WAIT);
       await reader.snapshot(query);
-      const primary = await replicaSet.primary();
+      const primary = await replicaSet.waitForPrimary();
       await primary.kill('SIGSTOP');
       await using _ended = { [Symbol.asyncDispose]: () => primary.kill('SIGKILL') };
       const silentSinceMs = performance.now();
@@ -119,14 +119,14 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   test('refuses a write and the one queued behind it without a majority, and recovers with one', async () => {
     await using store = await start();
     let tries = 0;
-    const waitForWrite = () => waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
+    const waitForWrite = () => waitFor('a write', () => createPillar(store, `try-${tries++}`), WAIT);
     await waitForWrite();
-    const primary = await replicaSet.primary();
+    const primary = await replicaSet.waitForPrimary();
     const others = replicaSet.members.filter((member) => member !== primary);
     for (const member of others) await member.kill('SIGSTOP');
-    const queuedWrite = delay(1000).then(() => captureErrorCode(create(store, 'behind')));
+    const queuedWrite = delay(1000).then(() => captureErrorCode(createPillar(store, 'behind')));
     assert.deepEqual(
-      [await captureErrorCode(create(store, 'p2')), await queuedWrite],
+      [await captureErrorCode(createPillar(store, 'p2')), await queuedWrite],
       ['unavailable', 'unavailable'],
     );
     for (const member of others) await member.kill('SIGCONT');
@@ -138,11 +138,11 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     await using reader = await openMongoReader(options);
     const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
     const read = async () => (await reader.snapshot(query)).scopes.get('base')?.length;
-    const primary = await replicaSet.primary();
+    const primary = await replicaSet.waitForPrimary();
     const lagging = replicaSet.members.find((member) => member !== primary);
     await lagging?.kill('SIGSTOP');
     for (let count = 1; count <= 20; count++) {
-      await create(store, `p${count}`);
+      await createPillar(store, `p${count}`);
       assert.equal(await read(), count);
     }
     // A reader that has seen no write for a while reads without a transaction.
@@ -164,7 +164,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     assert.deepEqual(await Promise.all(counts), [20, 20]);
     assert.ok(readsInSession > 0);
     let tries = 0;
-    const { clock } = await waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
+    const { clock } = await waitFor('a write', () => createPillar(store, `try-${tries++}`), WAIT);
     assert.equal(await waitFor('a snapshot', readWhileIdle, WAIT), clock.tick);
   });
 });

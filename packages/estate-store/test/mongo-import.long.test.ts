@@ -16,12 +16,12 @@ import { putCollection, putMaster } from './adapter-suite/harness.ts';
 
 const ROWS = 400;
 const root = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
-const create = (pid: string) =>
+const createPillar = (pid: string) =>
   ({ kind: 'pillar.create', record: { ...root, pid, name: pid, value: 1n, isSecret: false } }) as const;
 
 async function stage(store: EstateStore, id: string): Promise<void> {
   for (let start = 0; start < ROWS; start += 100) {
-    const changes: ImportChange[] = Array.from({ length: 100 }, (_, n) => create(`${id}${start + n}`));
+    const changes: ImportChange[] = Array.from({ length: 100 }, (_, n) => createPillar(`${id}${start + n}`));
     await store.stageImport(id, changes);
   }
 }
@@ -93,7 +93,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     const writing = (async () => {
       for (let n = 0; !isDone; n++) {
         try {
-          await other.write({ mutations: [create(`w${n}`)], events: [], by: 'eve', atMs: 1 });
+          await other.write({ mutations: [createPillar(`w${n}`)], events: [], by: 'eve', atMs: 1 });
           writeCount += 1;
         } catch (error) {
           // The other writer's normal timeout also applies while it waits for the import.
@@ -110,7 +110,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     assert.ok(writeCount > before && clock.tick > 1, `${writeCount} writes, tick ${clock.tick}`);
     const { rows } = await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 500 });
     assert.equal(rows.filter(({ tick }) => tick === clock.tick).length, ROWS);
-    await other.write({ mutations: [create('last')], events: [], by: 'eve', atMs: 1 });
+    await other.write({ mutations: [createPillar('last')], events: [], by: 'eve', atMs: 1 });
   });
 
   test('leaves nothing behind if it is killed while being applied, and other writers continue', async () => {
@@ -130,7 +130,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     const clock = await waitFor(
       'a write after it',
       () =>
-        store.write({ mutations: [create('next')], events: [], by: 'eve', atMs: 1 }).then(
+        store.write({ mutations: [createPillar('next')], events: [], by: 'eve', atMs: 1 }).then(
           (result) => result.clock,
           () => undefined,
         ),

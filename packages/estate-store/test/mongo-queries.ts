@@ -22,7 +22,7 @@ export function recordQueries() {
           queriesByLabel.set(label, { database: event.databaseName, label, find });
       }
     },
-    all: (): readonly RecordedQuery[] => [...queriesByLabel.values()],
+    list: (): readonly RecordedQuery[] => [...queriesByLabel.values()],
     /** The privileges that were used, as `collection action`. */
     actions: (): readonly string[] => [...actions].sort(),
   };

@@ -11,7 +11,7 @@ import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/m
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 
-function create(store: EstateStore, pid: string) {
+function createPillar(store: EstateStore, pid: string) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const record = { ...target, pid, name: pid, value: 'x', isSecret: false };
   const event = { type: 't', subject: 's', data: pid };
@@ -42,7 +42,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
 
   test('a URL that prefers Snappy works, although its module is not installed', async () => {
     await using store = await openMongoStore({ ...options, url: `${mongo.url}&compressors=snappy,zlib` });
-    await create(store, 'compressed');
+    await createPillar(store, 'compressed');
     assert.deepEqual(await listPids(store), ['compressed']);
   });
 
@@ -58,7 +58,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
       const write = async (lane: number) => {
         for (let i = 0; !stop; i++) {
           const pid = `p-${round}-${lane}-${i}`;
-          await create(store, pid);
+          await createPillar(store, pid);
           acked.push(pid);
         }
       };
@@ -83,7 +83,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
 
   test('calls to a frozen server fail as unavailable instead of hanging, and work again when it resumes', async () => {
     await using longTimeoutStore = await openMongoStore(options);
-    await create(longTimeoutStore, 'p1');
+    await createPillar(longTimeoutStore, 'p1');
     // These two have short timeouts, so retry anything that must succeed.
     const shortTimeoutOptions = {
       ...options,
@@ -95,11 +95,14 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
     await using reader = await openMongoReader(shortTimeoutOptions);
     await waitFor('a first snapshot', () => readSnapshot(reader));
     await mongo.members[0]?.kill('SIGSTOP');
-    const calls = [create(store, 'p2'), readSnapshot(reader), reader.ping(), store.getPillar('p1')];
+    const calls = [createPillar(store, 'p2'), readSnapshot(reader), reader.ping(), store.getPillar('p1')];
     const codes = await Promise.all(calls.map(captureErrorCode));
     assert.deepEqual(new Set(codes), new Set(['unavailable']));
     await mongo.members[0]?.kill('SIGCONT');
-    await waitFor('a write', async () => (await captureErrorCode(create(store, 'p3'))) !== 'unavailable');
+    await waitFor(
+      'a write',
+      async () => (await captureErrorCode(createPillar(store, 'p3'))) !== 'unavailable',
+    );
     const pids = await waitFor('a snapshot', () => listPids(reader));
     assert.ok(pids.includes('p1') && pids.includes('p3'));
   });
@@ -111,7 +114,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
     assert.equal(await captureErrorCode(reader.ping()), 'unavailable');
     await restart();
     await using store = await openMongoStore(options);
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     assert.deepEqual(await listPids(reader), ['p1']);
   });
 });

@@ -98,7 +98,7 @@ test("listing root pillars reads no minion's pillars", { skip }, async () => {
     h.batch([h.putMaster('m'), h.putMinion('m', 'web'), ...minionPillars, h.createPillar('r')]),
   );
   await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 10 });
-  const { find } = recorder.all().findLast((query) => query.find.find === 'pillars') ?? {};
+  const { find } = recorder.list().findLast((query) => query.find.find === 'pillars') ?? {};
   await using client = connect(mongo);
   const plan = await client.db(location.database).command({ explain: find, verbosity: 'executionStats' });
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
@@ -149,7 +149,7 @@ test('while nobody writes, a reader gets rows without a transaction', {
 test('none of the queries above scans a whole collection', { skip }, async () => {
   assert.ok(mongo !== undefined);
   await using client = connect(mongo);
-  const recordedQueries = queries.all();
+  const recordedQueries = queries.list();
   assert.ok(recordedQueries.length > 40, `only ${recordedQueries.length} queries were seen`);
   for (const { database, label, find } of recordedQueries) {
     const plan = await client.db(database).command({ explain: find, verbosity: 'queryPlanner' });

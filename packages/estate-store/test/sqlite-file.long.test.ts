@@ -30,7 +30,7 @@ import { MIGRATIONS, SCHEMA_VERSION } from '../src/sqlite/schema.ts';
 
 const readMode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
-function create(store: EstateStore, pid: string, value = 'x') {
+function createPillar(store: EstateStore, pid: string, value = 'x') {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const record = { ...target, pid, name: pid, value, isSecret: false };
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [], by: 'ada', atMs: 1 });
@@ -84,7 +84,7 @@ describe('the estate file', () => {
 
   test('only the owner can read the file, its folder and its journals', async () => {
     await using store = await openSqliteStore({ path });
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     assert.equal(readMode(join(folder, 'data')), '700');
     const files = readdirSync(join(folder, 'data')).sort();
     assert.deepEqual(files, ['estate.db', 'estate.db-shm', 'estate.db-wal']);
@@ -158,7 +158,7 @@ describe('the estate file', () => {
     assert.deepEqual(db.all('SELECT owner FROM services'), []);
     db.close();
     await using store = await openSqliteStore({ path });
-    assert.equal((await create(store, 'p1')).clock.tick, 1);
+    assert.equal((await createPillar(store, 'p1')).clock.tick, 1);
     assert.equal(SCHEMA_VERSION, 10);
   });
 
@@ -174,7 +174,7 @@ describe('the estate file', () => {
     using db = new DatabaseSync(path);
     db.exec('UPDATE meta SET schema_version = schema_version + 1');
     await using store = await openSqliteStore({ path, newIncarnation: true });
-    const { clock } = await create(store, 'p1');
+    const { clock } = await createPillar(store, 'p1');
     assert.equal((await readSnapshot(store)).clock.tick, clock.tick);
     assert.equal(db.prepare('SELECT schema_version AS n FROM meta').get()?.n, SCHEMA_VERSION + 1);
   });
@@ -207,11 +207,11 @@ describe('the estate file', () => {
 
   test('deletes changes after the configured number of ticks, and saved responses when they expire', async () => {
     await using store = await openSqliteStore({ path, changeTicksKept: 5 });
-    for (let i = 0; i < 20; i++) await create(store, `p${i}`);
+    for (let i = 0; i < 20; i++) await createPillar(store, `p${i}`);
     const idempotency = { scope: 's', fingerprint: 'f', response: null, expiresAtMs: Date.now() - 1 };
     const event = { type: 't', subject: 's', data: null };
     await store.write({ mutations: [], events: [event], by: 'ada', atMs: 1, idempotency });
-    await create(store, 'last');
+    await createPillar(store, 'last');
     const db = new DatabaseSync(path, { readOnly: true });
     const counts = db
       .prepare('SELECT (SELECT count(*) FROM changes) c, (SELECT count(*) FROM idempotency) i')
@@ -250,7 +250,7 @@ describe('the estate file', () => {
 
   test('a corrupt page makes reads unavailable rather than wrong', async () => {
     const store = await openSqliteStore({ path });
-    for (let i = 0; i < 50; i++) await create(store, `p${i}`, 'x'.repeat(3000));
+    for (let i = 0; i < 50; i++) await createPillar(store, `p${i}`, 'x'.repeat(3000));
     await store[Symbol.asyncDispose]();
     execFileSync('dd', ['if=/dev/zero', `of=${path}`, 'bs=4096', 'seek=2', 'count=100', 'conv=notrunc'], {
       stdio: 'ignore',
@@ -261,9 +261,9 @@ describe('the estate file', () => {
 
   test('a write beyond the size limit fails atomically as unavailable, and the writer keeps running', async () => {
     await using store = await openSqliteStore({ path, maxBytes: 500_000 });
-    await create(store, 'small');
+    await createPillar(store, 'small');
     const full = await assertRefused(
-      create(store, 'big', 'x'.repeat(1_000_000)),
+      createPillar(store, 'big', 'x'.repeat(1_000_000)),
       'unavailable',
       /disk .* is full/u,
     );
@@ -271,7 +271,7 @@ describe('the estate file', () => {
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
     const pids = ['waits', 'a', 'big', 'b'];
-    const writes = pids.map((pid) => create(store, pid, pid === 'big' ? 'x'.repeat(1_000_000) : 'x'));
+    const writes = pids.map((pid) => createPillar(store, pid, pid === 'big' ? 'x'.repeat(1_000_000) : 'x'));
     await readSnapshot(store);
     other.exec('ROLLBACK');
     other.close();
@@ -294,7 +294,7 @@ describe('the estate file', () => {
     {
       await using store = await openSqliteStore(options);
       const write = async (pid: string) => {
-        await create(store, pid, 'x'.repeat(30_000));
+        await createPillar(store, pid, 'x'.repeat(30_000));
         acked.push(pid);
       };
       const fillDisk = async () => {
@@ -322,14 +322,14 @@ describe('the estate file', () => {
     process.on('worker', onWorker);
     await using store = await openSqliteStore({ path });
     process.off('worker', onWorker);
-    const outcomes = Array.from({ length: 200 }, (_, i) => create(store, `p${i}`));
+    const outcomes = Array.from({ length: 200 }, (_, i) => createPillar(store, `p${i}`));
     const settled = Promise.allSettled(outcomes);
     await outcomes[0];
     await workers[0]?.terminate();
     for (const outcome of await settled) {
       if (outcome.status === 'rejected') assert.equal((outcome.reason as ColonnadeError).code, 'unavailable');
     }
-    const [a, b] = await Promise.all([create(store, 'a'), create(store, 'b')]);
+    const [a, b] = await Promise.all([createPillar(store, 'a'), createPillar(store, 'b')]);
     assert.equal(b.clock.tick, a.clock.tick + 1);
     const acked = (await settled).flatMap(({ status }, i) => (status === 'fulfilled' ? [`p${i}`] : []));
     const storedPids = new Set(
@@ -343,36 +343,36 @@ describe('the estate file', () => {
 
   test('while another process holds the lock, reads work and writes are unavailable until it is released', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 50 });
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
-    await assertRefused(create(store, 'p2'), 'unavailable', /locked/u);
+    await assertRefused(createPillar(store, 'p2'), 'unavailable', /locked/u);
     assert.equal((await readSnapshot(store)).clock.tick, 1);
     other.exec('ROLLBACK');
     other.close();
-    assert.equal((await create(store, 'p2')).clock.tick, 2);
+    assert.equal((await createPillar(store, 'p2')).clock.tick, 2);
   });
 
   test('jobs that wait for the same lock share one timeout', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 300 });
-    await create(store, 'p0');
+    await createPillar(store, 'p0');
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
     // If each write waited for the lock in turn, the test would time out.
-    const writes = Array.from({ length: 1500 }, (_, i) => create(store, `q${i}`));
+    const writes = Array.from({ length: 1500 }, (_, i) => createPillar(store, `q${i}`));
     await Promise.all(writes.map((write) => assertRefused(write, 'unavailable', /locked/u)));
     other.exec('ROLLBACK');
     other.close();
-    assert.equal((await create(store, 'p1')).clock.tick, 2);
+    assert.equal((await createPillar(store, 'p1')).clock.tick, 2);
   });
 
   test('a reader keeps its snapshot while the writer continues, and releases it afterward', async () => {
     await using store = await openSqliteStore({ path });
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     const other = new DatabaseSync(path, { readOnly: true });
     other.exec('BEGIN');
     assert.deepEqual({ ...other.prepare('SELECT tick FROM meta').get() }, { tick: 1 });
-    for (let i = 2; i <= 20; i++) await create(store, `p${i}`);
+    for (let i = 2; i <= 20; i++) await createPillar(store, `p${i}`);
     assert.deepEqual({ ...other.prepare('SELECT tick FROM meta').get() }, { tick: 1 });
     assert.equal((await readSnapshot(store)).clock.tick, 20);
     other.exec('COMMIT');
@@ -391,17 +391,17 @@ describe('the estate file', () => {
   test('detects a removed or replaced file, stops writing to it, and reopens it for reading', async () => {
     await using store = await openSqliteStore({ path });
     await using reader = await openSqliteReader({ path });
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     await readSnapshot(reader);
     const movedPath = join(folder, 'aside.db');
     renameSync(path, movedPath);
-    await assertRefused(create(store, 'p2'), 'unavailable', /does not exist/u);
+    await assertRefused(createPillar(store, 'p2'), 'unavailable', /does not exist/u);
     await assertRefused(readSnapshot(reader), 'unavailable', /does not exist/u);
     rmSync(`${path}-wal`);
     rmSync(`${path}-shm`);
     await using fresh = await openSqliteStore({ path });
-    await create(fresh, 'of the new file');
-    await assertRefused(create(store, 'p2'), 'unavailable', /replaced/u);
+    await createPillar(fresh, 'of the new file');
+    await assertRefused(createPillar(store, 'p2'), 'unavailable', /replaced/u);
     assert.deepEqual(
       (await readSnapshot(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
       ['of the new file'],
@@ -412,11 +412,11 @@ describe('the estate file', () => {
     const backup = join(folder, 'backup.db');
     await using reader = await openSqliteReader({ path });
     const store = await openSqliteStore({ path });
-    await create(store, 'p1');
+    await createPillar(store, 'p1');
     await store[Symbol.asyncDispose]();
     copyFileSync(path, backup);
     const reopened = await openSqliteStore({ path });
-    await create(reopened, 'p2');
+    await createPillar(reopened, 'p2');
     await readSnapshot(reader);
     await reopened[Symbol.asyncDispose]();
     for (const suffix of ['', '-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true });

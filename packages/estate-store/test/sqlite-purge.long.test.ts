@@ -32,13 +32,13 @@ describe('a purge leaves no trace of the values in the files', () => {
   const findFilesContaining = (text: string) =>
     readdirSync(folder).filter((file) => readFileSync(join(folder, file)).includes(text));
   const toPid = (i: number) => `p${scatter(i)}-${i}`;
-  const create = (i: number): Mutation => {
+  const createPillar = (i: number): Mutation => {
     const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', isSecret: false } as const;
     const pid = toPid(i);
     return { kind: 'pillar.create', record: { ...target, pid, name: pid, value: buildText(i, 0) } };
   };
   const seedEstate = async (store: EstateStore) => {
-    await writeForEachPillar(store, create);
+    await writeForEachPillar(store, createPillar);
     await writeForEachPillar(store, (i) => ({ ...update(i), value: buildText(i, 1), isSecret: false }));
   };
   const update = (i: number) =>
@@ -75,7 +75,7 @@ describe('a purge leaves no trace of the values in the files', () => {
 
   test('once a blocking reader is gone, without another write', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 50 });
-    await write(store, [create(0)]);
+    await write(store, [createPillar(0)]);
     using reader = new DatabaseSync(path, { readOnly: true });
     reader.exec('BEGIN');
     reader.prepare('SELECT count(*) FROM pillars').get();

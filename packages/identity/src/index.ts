@@ -9,7 +9,6 @@ export { requireUserName, toUserName } from './oidc-user.ts';
 export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
 export {
   CI_PREFIX,
-  createNotConfiguredError,
   createSignInCheck,
   isBootstrapRetired,
   type LoggedClaims,
@@ -17,6 +16,7 @@ export {
   readSignInSettings,
   type SignInCheck,
   type SignInProof,
+  signInNotConfiguredError,
 } from './sign-in.ts';
 export { isCompactToken, toTokenError } from './signed-token.ts';
 export { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';

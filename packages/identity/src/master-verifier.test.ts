@@ -34,11 +34,11 @@ async function setUp() {
     new SignJWT({ ...validClaims, ...claims })
       .setProtectedHeader({ alg: 'EdDSA', typ, kid: 'k1' })
       .sign(privateKey);
-  return { good: validClaims, sign, check: async (token: string) => verify(token) };
+  return { validClaims, sign, check: async (token: string) => verify(token) };
 }
 
 test('accepts a master token only if it meets the rules that the KMS and the merger apply', async () => {
-  const { good, sign, check } = await setUp();
+  const { validClaims, sign, check } = await setUp();
   assert.equal((await check(await sign())).tokenId, 'token-1');
   assert.equal((await check(await sign({ exp: nowS() - 2 }))).tokenId, 'token-1');
   const invalidTokens = [
@@ -48,7 +48,7 @@ test('accepts a master token only if it meets the rules that the KMS and the mer
     await sign({ exp: nowS() - 10 }),
     await sign({ nbf: nowS() + 30 }),
   ];
-  for (const claim of Object.keys(good)) invalidTokens.push(await sign({ [claim]: undefined }));
+  for (const claim of Object.keys(validClaims)) invalidTokens.push(await sign({ [claim]: undefined }));
   for (const token of invalidTokens) {
     await assert.rejects(
       check(token),

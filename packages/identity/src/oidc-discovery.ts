@@ -25,7 +25,7 @@ export type IssuerKeys = {
 
 export type DiscoveredIssuer = IssuerKeys & {
   /** The UserInfo endpoint, if the issuer has one that is safe to send a token to. It is known after `get`. */
-  userInfoUrl(): string | undefined;
+  getUserInfoUrl(): string | undefined;
 };
 
 /**
@@ -69,7 +69,7 @@ export function createIssuerKeys(
       pendingDiscovery ??= discover();
       return pendingDiscovery;
     },
-    userInfoUrl() {
+    getUserInfoUrl() {
       const url = cached?.document.userinfo_endpoint;
       return typeof url === 'string' && isSafeUrl(url) ? url : undefined;
     },

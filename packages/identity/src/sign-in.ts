@@ -29,7 +29,7 @@ import { API_TOKEN_PREFIX } from './token-rules.ts';
 import { fetchUserInfo } from './user-info.ts';
 
 /** A signed-in person or job, with its roles and expiry time. */
-export type SignedIn = GrantedRoles & {
+export type VerifiedSignIn = GrantedRoles & {
   sub: string;
   identity: SignInIdentity;
   expiresAtMs: number;
@@ -59,7 +59,7 @@ export type SignInCheck = (
   rule: string | null,
   nowMs: number,
   loggedClaims?: LoggedClaims,
-) => Promise<SignedIn>;
+) => Promise<VerifiedSignIn>;
 
 /** A CI job's user name is this prefix followed by the name of its rule. */
 export const CI_PREFIX = 'ci/';
@@ -123,7 +123,7 @@ export function isBootstrapRetired(
 }
 
 /** Builds the error for a sign-in method that isn't configured. */
-export function createNotConfiguredError(method: string): ColonnadeError {
+export function signInNotConfiguredError(method: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
     `${method} is not set up: add it to sign_in (SIGN_IN_FILE), or use an API token`,
@@ -142,15 +142,20 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
   };
   const getRuleKeys = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys =>
     jwks === undefined ? discover(issuer) : { get: async () => createLocalJWKSet(jwks) };
-  return async (proof, name, nowMs, loggedClaims = {}) => {
+  return async (proof, ruleName, nowMs, loggedClaims = {}) => {
     const { token } = proof;
-    if (name === null) {
-      if (settings?.people === undefined) throw createNotConfiguredError('sign-in for people');
+    if (ruleName === null) {
+      if (settings?.people === undefined) throw signInNotConfiguredError('sign-in for people');
       return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, loggedClaims);
     }
-    if (name === ROOT_KEY_RULE) {
-      if (settings?.root_public_key === undefined) throw createNotConfiguredError('root_public_key');
-      const rootKeyRule = buildKeySignInRule(name, settings.root_public_key, 'admin', ROOT_KEY_LIFETIME_S);
+    if (ruleName === ROOT_KEY_RULE) {
+      if (settings?.root_public_key === undefined) throw signInNotConfiguredError('root_public_key');
+      const rootKeyRule = buildKeySignInRule(
+        ruleName,
+        settings.root_public_key,
+        'admin',
+        ROOT_KEY_LIFETIME_S,
+      );
       const signedIn = await checkJob(
         { ...rootKeyRule, audience: settings.url },
         getRuleKeys(rootKeyRule),
@@ -161,9 +166,9 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
       );
       return { ...signedIn, tokenId: deriveTokenId(token) };
     }
-    const rule = settings?.ci.find((candidate) => candidate.name === name);
+    const rule = settings?.ci.find((candidate) => candidate.name === ruleName);
     if (settings === undefined || rule === undefined)
-      throw createNotConfiguredError('a CI rule with this name');
+      throw signInNotConfiguredError('a CI rule with this name');
     return await checkJob({ ...rule, audience: settings.url }, getRuleKeys(rule), token, nowMs, loggedClaims);
   };
 }
@@ -174,7 +179,7 @@ async function checkPerson(
   { token: idToken, accessToken }: SignInProof,
   nowMs: number,
   loggedClaims: LoggedClaims,
-): Promise<SignedIn> {
+): Promise<VerifiedSignIn> {
   const { issuer, client_id: audience, name_claim: nameClaim, groups_claim: groupsClaim } = people;
   const options = {
     issuer,
@@ -194,7 +199,7 @@ async function checkPerson(
 
   const hasName = hasNameClaims(claims, nameClaim);
   const hasGroups = hasGroupsClaim(claims, groupsClaim);
-  const url = discovered.userInfoUrl();
+  const url = discovered.getUserInfoUrl();
   const usedUserInfo = !(hasName && hasGroups) && url !== undefined && accessToken !== undefined;
   const missingClaim = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;
   const fallback = usedUserInfo
@@ -202,9 +207,9 @@ async function checkPerson(
     : claims;
   // The claims are never merged, so that `email_verified` cannot vouch for an address from the other source.
   const sub = requirePersonName(hasName ? claims : fallback, nameClaim);
-  const heldRoles = requirePersonRoles(hasGroups ? claims : fallback, people, loggedClaims);
+  const grantedRoles = requirePersonRoles(hasGroups ? claims : fallback, people, loggedClaims);
   const expiresAtMs = nowMs + people.life_s * 1000;
-  return { ...heldRoles, sub, identity, tokenId: deriveTokenId(idToken), expiresAtMs, usedUserInfo };
+  return { ...grantedRoles, sub, identity, tokenId: deriveTokenId(idToken), expiresAtMs, usedUserInfo };
 }
 
 function requirePersonRoles(
@@ -215,8 +220,8 @@ function requirePersonRoles(
   const groups = getGroups(claims, claim);
   loggedClaims.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
   loggedClaims.groupCount = groups.length;
-  const heldRoles = mapClaimsToRoles(roles, claims, claim, PERSON_WORDING);
-  if (heldRoles.roles.length + heldRoles.scopedRoles.length > 0) return heldRoles;
+  const grantedRoles = mapClaimsToRoles(roles, claims, claim, PERSON_WORDING);
+  if (grantedRoles.roles.length + grantedRoles.scopedRoles.length > 0) return grantedRoles;
   const omittedCount = groups.length - loggedClaims.groups.length;
   const groupList = `${JSON.stringify(loggedClaims.groups)}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
   throw new ColonnadeError(
@@ -268,7 +273,7 @@ async function checkJob(
   nowMs: number,
   loggedClaims: LoggedClaims,
   wording = JOB_WORDING,
-): Promise<SignedIn> {
+): Promise<VerifiedSignIn> {
   const { issuer, audience } = rule;
   const options = {
     issuer,

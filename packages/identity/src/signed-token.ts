@@ -22,12 +22,12 @@ export function isCompactToken(text: string): boolean {
  * @param invalidReason the wording for a malformed or badly signed token, such as `is not a grant`
  */
 export function toTokenError(error: unknown, subject: string, invalidReason: string): ColonnadeError {
-  const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
+  const unauthorizedError = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
   if (error instanceof ColonnadeError) return error;
-  if (error instanceof errors.JWTExpired) return refuse('has expired');
+  if (error instanceof errors.JWTExpired) return unauthorizedError('has expired');
   if (error instanceof errors.JWTClaimValidationFailed)
-    return refuse(`has a wrong or missing "${error.claim}"`);
-  if (error instanceof errors.JOSEError) return refuse(invalidReason);
+    return unauthorizedError(`has a wrong or missing "${error.claim}"`);
+  if (error instanceof errors.JOSEError) return unauthorizedError(invalidReason);
   return new ColonnadeError('internal', `${subject} could not be checked`, { cause: error });
 }
 
@@ -82,13 +82,13 @@ async function checkSignature<K extends VerifyKey, T>(
   { subject, invalidReason, findKey, options, read, nowMs }: TokenRules<K, T>,
   token: string,
 ): Promise<VerifiedToken<K, T>> {
-  const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
-  if (!isCompactToken(token)) throw refuse(invalidReason);
+  const unauthorizedError = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
+  if (!isCompactToken(token)) throw unauthorizedError(invalidReason);
   let usedKey: { kid: string; key: K } | undefined;
   const resolveKey = async ({ kid, alg }: { kid?: string; alg?: string }) => {
     const key = kid === undefined ? undefined : await findKey(kid);
-    if (key === undefined) throw refuse('is signed with an unknown key');
-    if (key.alg !== alg) throw refuse('is signed with an algorithm that does not match its key');
+    if (key === undefined) throw unauthorizedError('is signed with an unknown key');
+    if (key.alg !== alg) throw unauthorizedError('is signed with an algorithm that does not match its key');
     usedKey = { kid: kid as string, key };
     return key.publicKey;
   };

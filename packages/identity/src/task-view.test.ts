@@ -16,7 +16,7 @@ type Entry = { subject: string; seq: number; payload: Uint8Array };
 /** A fake bucket that, like NATS, keeps one entry per subject. */
 function createFakeBucket() {
   const entries = new Map<string, Entry>();
-  const bucket = { seq: 0, reads: 0, isAway: false };
+  const bucket = { seq: 0, reads: 0, isDown: false };
   const put = (subject: string, payload: Uint8Array) => {
     bucket.seq += 1;
     entries.set(subject, { subject, payload, seq: bucket.seq });
@@ -28,7 +28,7 @@ function createFakeBucket() {
       put(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms })),
     async read(afterSeq: number): Promise<readonly Entry[]> {
       bucket.reads += 1;
-      if (bucket.isAway) throw new Error('away');
+      if (bucket.isDown) throw new Error('away');
       return [...entries.values()].filter(({ seq }) => seq > afterSeq).sort((a, b) => a.seq - b.seq);
     },
     clear() {
@@ -42,13 +42,13 @@ function openView(bucket: ReturnType<typeof createFakeBucket>, overrides: Partia
   const view = createTaskView({ read: bucket.read, staleMs: 5000, ...overrides });
   return { ...view, ...startJob({ everyMs: 5, run: view.refresh }) };
 }
-const getResultCode = (work: Promise<unknown>) =>
+const captureErrorCode = (work: Promise<unknown>) =>
   work.then(
     () => 'ok',
     (error) => (error as { code: string }).code,
   );
 const waitUntilLive = (view: TaskView, task: string) =>
-  waitFor('the view', async () => (await getResultCode(view.requireLive(task))) === 'ok');
+  waitFor('the view', async () => (await captureErrorCode(view.requireLive(task))) === 'ok');
 
 /** Sends heartbeats the way pillar-api does. */
 function startHeartbeats(bucket: ReturnType<typeof createFakeBucket>): Disposable {
@@ -64,11 +64,14 @@ test('accepts a live task and rejects one that is ended, unknown or expired', as
   bucket.putTask('soon', true, Date.now() + 60_000);
   await using view = openView(bucket);
   await waitUntilLive(view, 'a/ü:b');
-  assert.equal(await getResultCode(view.requireLive('soon')), 'ok');
+  assert.equal(await captureErrorCode(view.requireLive('soon')), 'ok');
   for (const task of ['late', 'never', '', 'beat'])
-    assert.equal(await getResultCode(view.requireLive(task)), 'unauthorized');
+    assert.equal(await captureErrorCode(view.requireLive(task)), 'unauthorized');
   bucket.putTask('a/ü:b', false);
-  await waitFor('its end', async () => (await getResultCode(view.requireLive('a/ü:b'))) === 'unauthorized');
+  await waitFor(
+    'its end',
+    async () => (await captureErrorCode(view.requireLive('a/ü:b'))) === 'unauthorized',
+  );
 });
 
 test('looks up a newly created task immediately', async () => {
@@ -78,7 +81,7 @@ test('looks up a newly created task immediately', async () => {
   const view = createTaskView({ read: bucket.read, staleMs: 5000 });
   await waitUntilLive(view, 'old');
   bucket.putTask('new', true);
-  assert.equal(await getResultCode(view.requireLive('new')), 'ok');
+  assert.equal(await captureErrorCode(view.requireLive('new')), 'ok');
 });
 
 test('reads again to find a task that was created during a read', async () => {
@@ -89,7 +92,7 @@ test('reads again to find a task that was created during a read', async () => {
   await waitUntilLive(view, 'old');
   const pendingRefresh = view.refresh();
   bucket.putTask('new', true);
-  assert.equal(await getResultCode(view.requireLive('new')), 'ok');
+  assert.equal(await captureErrorCode(view.requireLive('new')), 'ok');
   await pendingRefresh;
 });
 
@@ -99,7 +102,7 @@ test('accepts nothing until a second heartbeat, because the first may be as old 
   bucket.beat();
   await using view = openView(bucket);
   await waitFor('some reads', () => bucket.bucket.reads > 5);
-  assert.equal(await getResultCode(view.requireLive('a')), 'unavailable');
+  assert.equal(await captureErrorCode(view.requireLive('a')), 'unavailable');
   bucket.beat();
   await waitUntilLive(view, 'a');
 });
@@ -114,17 +117,17 @@ test('accepts nothing when heartbeats or replies stop, and recovers by itself', 
   }
   await waitFor(
     'silence to count',
-    async () => (await getResultCode(view.requireLive('a'))) === 'unavailable',
+    async () => (await captureErrorCode(view.requireLive('a'))) === 'unavailable',
   );
   {
     using _heartbeats = startHeartbeats(bucket);
     await waitUntilLive(view, 'a');
-    bucket.bucket.isAway = true;
+    bucket.bucket.isDown = true;
     await waitFor(
       'the outage to count',
-      async () => (await getResultCode(view.requireLive('a'))) === 'unavailable',
+      async () => (await captureErrorCode(view.requireLive('a'))) === 'unavailable',
     );
-    bucket.bucket.isAway = false;
+    bucket.bucket.isDown = false;
     await waitUntilLive(view, 'a');
   }
 });
@@ -139,7 +142,7 @@ test('starts over when the bucket is recreated, and forgets the tasks of the old
   bucket.putTask('t2', true);
   await waitFor(
     'the old one to be forgotten',
-    async () => (await getResultCode(view.requireLive('t1'))) === 'unauthorized',
+    async () => (await captureErrorCode(view.requireLive('t1'))) === 'unauthorized',
   );
   await waitUntilLive(view, 't2');
 });

@@ -21,7 +21,7 @@ function buildSealed(change: (enc: Fields) => void = () => {}, aad = AAD): Value
   return stored;
 }
 
-function getErrorCode(action: () => unknown): string {
+function captureErrorCode(action: () => unknown): string {
   try {
     action();
   } catch (error) {
@@ -103,7 +103,7 @@ test('decrypts any value with its own context and with no other', () => {
         assert.ok(valuesEqual(openValue(keys, aad, stored), plain));
         if (!Buffer.from(aad).equals(Buffer.from(otherAad)))
           assert.equal(
-            getErrorCode(() => openValue(keys, otherAad, stored)),
+            captureErrorCode(() => openValue(keys, otherAad, stored)),
             'decrypt_failed',
           );
       },
@@ -125,7 +125,7 @@ describe('fails to decrypt if any part of the context differs', () => {
   for (const [part, aad] of table) {
     test(part, () =>
       assert.equal(
-        getErrorCode(() => openValue(keys, aad, buildSealed())),
+        captureErrorCode(() => openValue(keys, aad, buildSealed())),
         'decrypt_failed',
       ),
     );
@@ -235,7 +235,7 @@ describe('rejects a corrupt field', () => {
   for (const [name, change, code] of table) {
     test(name, () =>
       assert.equal(
-        getErrorCode(() => openValue(keys, AAD, buildSealed(change))),
+        captureErrorCode(() => openValue(keys, AAD, buildSealed(change))),
         code,
       ),
     );
@@ -247,7 +247,7 @@ describe('rejects a corrupt field', () => {
     assert.ok(text.endsWith('=='), 'three characters of JSON and the tag: 19 bytes');
     for (const broken of [text.replaceAll('=', ''), text.slice(0, -1), withStrayBits(text)]) {
       assert.equal(
-        getErrorCode(() => openValue(keys, AAD, { $enc: { ...value.$enc, ct_b64: broken } })),
+        captureErrorCode(() => openValue(keys, AAD, { $enc: { ...value.$enc, ct_b64: broken } })),
         'value_invalid',
       );
     }
@@ -267,7 +267,7 @@ describe('rejects input that is not an encrypted value', () => {
   for (const [name, value] of table)
     test(name, () =>
       assert.equal(
-        getErrorCode(() => openValue(keys, AAD, value)),
+        captureErrorCode(() => openValue(keys, AAD, value)),
         'value_invalid',
       ),
     );
@@ -286,7 +286,7 @@ describe('rejects plaintext that is not a valid value', () => {
   for (const [name, bytes] of table)
     test(name, () =>
       assert.equal(
-        getErrorCode(() => openValue(keys, AAD, sealRaw(bytes))),
+        captureErrorCode(() => openValue(keys, AAD, sealRaw(bytes))),
         'decrypt_failed',
       ),
     );

@@ -35,90 +35,90 @@ const listStates = (ring: Awaited<ReturnType<typeof openKeyring>>) =>
   ring.versions().map(({ kid, state }) => `${kid} ${state}`);
 
 test('creates version 1 on the first start and finds it on later ones', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
   assert.deepEqual(listStates(ring), ['pillars-v1 active']);
-  const reopened = await world.open();
+  const reopened = await fixture.open();
   assert.ok(reopened.active().key.equals(ring.active().key));
-  const [file = ''] = await readdir(world.folder);
-  const text = await readFile(path.join(world.folder, file), 'utf8');
+  const [file = ''] = await readdir(fixture.folder);
+  const text = await readFile(path.join(fixture.folder, file), 'utf8');
   assert.ok(!text.includes(ring.active().key.export().toString('base64')));
 });
 
 test('replicas that start together agree on one key', async () => {
-  await using world = await createFixture();
-  const rings = await Promise.all(Array.from({ length: 8 }, () => world.open()));
+  await using fixture = await createFixture();
+  const rings = await Promise.all(Array.from({ length: 8 }, () => fixture.open()));
   const [first] = rings;
   for (const ring of rings) assert.ok(ring.active().key.equals(first?.active().key ?? assert.fail()));
 });
 
 test('adopts a configured KEK as version 1 and keeps its kid', async () => {
-  await using world = await createFixture();
+  await using fixture = await createFixture();
   const first = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  const ring = await world.open({ initialKek: first });
+  const ring = await fixture.open({ initialKek: first });
   assert.deepEqual(listStates(ring), ['core-kek-v1 active']);
   await ring.rotate();
-  world.clock.ms += 1000;
+  fixture.clock.ms += 1000;
   assert.deepEqual(listStates(ring), ['core-kek-v1 retired', 'pillars-v2 active']);
-  assert.ok((await world.open()).find('core-kek-v1')?.key.equals(first.key));
-  await world.open({ initialKek: first });
+  assert.ok((await fixture.open()).find('core-kek-v1')?.key.equals(first.key));
+  await fixture.open({ initialKek: first });
   const otherKek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  await assert.rejects(world.open({ initialKek: otherKek }), {
+  await assert.rejects(fixture.open({ initialKek: otherKek }), {
     code: 'misconfigured',
     message: /differs from the one in the keyring/u,
   });
-  await assert.rejects(world.open({ initialKek: { ...first, kid: 'late' } }), {
+  await assert.rejects(fixture.open({ initialKek: { ...first, kid: 'late' } }), {
     code: 'misconfigured',
     message: /not in the keyring/u,
   });
 });
 
 test('distributes a new version before it encrypts, and still decrypts with the old one', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
-  const replica = await world.open();
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
+  const replica = await fixture.open();
   const newVersion = await ring.rotate();
   assert.equal(newVersion.state, 'prepublished');
   assert.equal(ring.active().kid, 'pillars-v1');
   assert.equal(replica.find('pillars-v2'), undefined);
   assert.equal(await replica.refresh(), true);
   assert.equal(await replica.refresh(), false);
-  world.clock.ms += 999;
+  fixture.clock.ms += 999;
   assert.equal(replica.active().kid, 'pillars-v1');
-  world.clock.ms += 1;
+  fixture.clock.ms += 1;
   assert.deepEqual(listStates(replica), ['pillars-v1 retired', 'pillars-v2 active']);
   assert.ok(replica.active().key.equals(ring.active().key));
   assert.ok(replica.find('pillars-v1'));
 });
 
 test('only one of several concurrent rotations succeeds', async () => {
-  await using world = await createFixture();
-  const rings = await Promise.all([world.open(), world.open(), world.open()]);
+  await using fixture = await createFixture();
+  const rings = await Promise.all([fixture.open(), fixture.open(), fixture.open()]);
   const results = await Promise.allSettled(rings.map((ring) => ring.rotate()));
   assert.equal(results.filter(({ status }) => status === 'fulfilled').length, 1);
   await assert.rejects(rings[0]?.rotate() ?? assert.fail(), { code: 'conflict' });
-  assert.equal((await world.open()).versions().length, 2);
+  assert.equal((await fixture.open()).versions().length, 2);
 });
 
 test('the wrong root key decrypts nothing and changes nothing', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
-  await assert.rejects(world.open({ root: createRootKey() }), {
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
+  await assert.rejects(fixture.open({ root: createRootKey() }), {
     code: 'misconfigured',
     message: /root key/u,
   });
-  assert.ok((await world.open()).active().key.equals(ring.active().key));
+  assert.ok((await fixture.open()).active().key.equals(ring.active().key));
 });
 
 test('changing the root key re-encrypts the keys without changing them', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
   await ring.rotate();
   const nextRoot = createRootKey();
-  const moved = await world.open({ root: nextRoot, oldRoot: root });
+  const moved = await fixture.open({ root: nextRoot, oldRoot: root });
   assert.ok(moved.find('pillars-v1')?.key.equals(ring.find('pillars-v1')?.key ?? assert.fail()));
-  await assert.rejects(world.open(), { code: 'misconfigured' });
-  const later = await world.open({ root: nextRoot });
+  await assert.rejects(fixture.open(), { code: 'misconfigured' });
+  const later = await fixture.open({ root: nextRoot });
   assert.deepEqual(listStates(later), listStates(ring));
   // A replica with the old root key keeps using the keys it has, even after it rereads the folder.
   assert.equal(ring.active().kid, 'pillars-v1');
@@ -127,44 +127,44 @@ test('changing the root key re-encrypts the keys without changing them', async (
   assert.equal(await ring.refresh(), false);
   await ring.prepare(1);
   assert.equal(ring.active().key, key);
-  world.clock.ms += 1000;
+  fixture.clock.ms += 1000;
   await ring.prepare(1);
   assert.deepEqual([ring.active().kid, listStates(ring)], ['pillars-v2', listStates(later)]);
 });
 
 test('a replica still sees new versions after its clock goes back', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
-  const otherRing = await world.open();
-  world.clock.ms += YEAR_MS;
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
+  const otherRing = await fixture.open();
+  fixture.clock.ms += YEAR_MS;
   await ring.prepare(1);
-  world.clock.ms -= YEAR_MS;
+  fixture.clock.ms -= YEAR_MS;
   await otherRing.rotate();
-  world.clock.ms += 1000;
+  fixture.clock.ms += 1000;
   await ring.prepare(1);
   assert.equal(ring.active().kid, 'pillars-v2');
 });
 
 test('a replica with a replaced root key neither creates a version nor uses one that it cannot decrypt', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
   const nextRoot = createRootKey();
-  const moved = await world.open({ root: nextRoot, oldRoot: root });
+  const moved = await fixture.open({ root: nextRoot, oldRoot: root });
   await assert.rejects(ring.rotate(), { code: 'conflict', message: /another root key/u });
   assert.deepEqual([ring.ageMs(), moved.ageMs()], [undefined, 0]);
   await moved.rotate();
-  world.clock.ms += 1000;
+  fixture.clock.ms += 1000;
   await assert.rejects(ring.prepare(1), { code: 'misconfigured', message: /root key/u });
-  assert.deepEqual(listStates(await world.open({ root: nextRoot })), [
+  assert.deepEqual(listStates(await fixture.open({ root: nextRoot })), [
     'pillars-v1 retired',
     'pillars-v2 active',
   ]);
 });
 
 test('does not wait for a version created by a clock that is a year fast', async () => {
-  await using world = await createFixture();
-  const ring = await world.open();
-  const ahead = await world.open({ nowMs: () => world.clock.ms + YEAR_MS });
+  await using fixture = await createFixture();
+  const ring = await fixture.open();
+  const ahead = await fixture.open({ nowMs: () => fixture.clock.ms + YEAR_MS });
   await ahead.rotate();
   await ring.refresh();
   assert.deepEqual([listStates(ring), ring.ageMs()], [['pillars-v1 active', 'pillars-v2 prepublished'], 0]);
@@ -172,17 +172,17 @@ test('does not wait for a version created by a clock that is a year fast', async
   // The new version blocks both manual and age-based rotation. The replica with the fast clock also switches to it.
   await assert.rejects(ring.rotate(), { code: 'conflict' });
   assert.equal(ring.ageMs(), undefined);
-  world.clock.ms += 1000;
+  fixture.clock.ms += 1000;
   await ahead.refresh();
   assert.deepEqual([ring.active().kid, ahead.active().kid, ring.ageMs()], ['pillars-v3', 'pillars-v3', 0]);
   assert.equal((await ring.rotate()).version, 4);
 });
 
 test('a replica with a slow clock waits for the pending version, and never creates one that is active immediately', async () => {
-  await using world = await createFixture();
-  const late = await world.open({ nowMs: () => world.clock.ms - 10 * 60_000 });
-  world.clock.ms += 20 * 60_000;
-  await (await world.open()).rotate();
+  await using fixture = await createFixture();
+  const late = await fixture.open({ nowMs: () => fixture.clock.ms - 10 * 60_000 });
+  fixture.clock.ms += 20 * 60_000;
+  await (await fixture.open()).rotate();
   await assert.rejects(late.rotate(), { code: 'conflict' });
   assert.equal(late.ageMs(), undefined);
 });
@@ -193,14 +193,14 @@ for (const [label, corrupt] of [
   ['half a file', (text: string) => text.slice(0, 60)],
 ] as const) {
   test(`rejects ${label}, naming the file`, async () => {
-    await using world = await createFixture();
-    await world.open();
-    const file = path.join(world.folder, 'v000001.json');
+    await using fixture = await createFixture();
+    await fixture.open();
+    const file = path.join(fixture.folder, 'v000001.json');
     const text = await readFile(file, 'utf8');
     const corrupted = corrupt(text);
     assert.notEqual(corrupted, text);
     await writeFile(file, corrupted);
-    await assert.rejects(world.open(), { code: 'misconfigured', message: /pillars/u });
+    await assert.rejects(fixture.open(), { code: 'misconfigured', message: /pillars/u });
     assert.equal(await readFile(file, 'utf8'), corrupted);
   });
 }

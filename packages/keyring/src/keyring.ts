@@ -295,7 +295,7 @@ function openUseCounter(state: KmsState, dir: string): KeyUseCounter {
       const bytes = Math.ceil(-remaining / KEY_USES_PER_BYTE);
       allowances.set(version, remaining + bytes * KEY_USES_PER_BYTE);
       try {
-        await state.add(getCounterFile(version), bytes);
+        await state.addToCounter(getCounterFile(version), bytes);
       } catch (error) {
         allowances.set(version, (allowances.get(version) ?? 0) - bytes * KEY_USES_PER_BYTE);
         throw error;

@@ -43,33 +43,33 @@ const assertRefused = (work: Promise<unknown>, code: string, message: RegExp) =>
   assert.rejects(work, { code, message });
 
 test('versions below the minimum cannot decrypt until it is lowered', async () => {
-  await using world = await createFixture();
-  const replica = await world.open();
-  await world.ring.setMinVersion(2);
-  assert.deepEqual(listUsableVersions(world.ring), [2]);
+  await using fixture = await createFixture();
+  const replica = await fixture.open();
+  await fixture.ring.setMinVersion(2);
+  assert.deepEqual(listUsableVersions(fixture.ring), [2]);
   await replica.refresh();
   assert.deepEqual([listUsableVersions(replica), replica.minVersion()], [[2], 2]);
-  assert.deepEqual(listUsableVersions(await world.open()), [2]);
+  assert.deepEqual(listUsableVersions(await fixture.open()), [2]);
   await replica.setMinVersion(1);
-  await world.ring.refresh();
-  assert.deepEqual(listUsableVersions(world.ring), [1, 2]);
+  await fixture.ring.refresh();
+  assert.deepEqual(listUsableVersions(fixture.ring), [1, 2]);
 });
 
 test('refuses to bar or destroy an active, pending or unknown version', async () => {
-  await using world = await createFixture();
-  await world.ring.rotate();
-  await assertRefused(world.ring.setMinVersion(3), 'bad_request', /version 2 still encrypts/u);
-  await assertRefused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
+  await using fixture = await createFixture();
+  await fixture.ring.rotate();
+  await assertRefused(fixture.ring.setMinVersion(3), 'bad_request', /version 2 still encrypts/u);
+  await assertRefused(fixture.ring.setMinVersion(9), 'not_found', /no such version/u);
   for (const [version, reason] of [
     [1, /can still decrypt/u],
     [2, /is active/u],
     [3, /is prepublished/u],
   ] as const)
-    await assertRefused(world.ring.destroy(version, UNDO_MS), 'conflict', reason);
-  await assertRefused(world.ring.destroy(4, UNDO_MS), 'not_found', /no such version/u);
-  await assertRefused(world.ring.undestroy(1), 'conflict', /not destroyed/u);
+    await assertRefused(fixture.ring.destroy(version, UNDO_MS), 'conflict', reason);
+  await assertRefused(fixture.ring.destroy(4, UNDO_MS), 'not_found', /no such version/u);
+  await assertRefused(fixture.ring.undestroy(1), 'conflict', /not destroyed/u);
   assert.deepEqual(
-    [listStates(world.ring), listUsableVersions(world.ring)],
+    [listStates(fixture.ring), listUsableVersions(fixture.ring)],
     [
       ['1 retired', '2 active', '3 prepublished'],
       [1, 2],
@@ -78,9 +78,9 @@ test('refuses to bar or destroy an active, pending or unknown version', async ()
 });
 
 test('a destroyed version can be restored until it is erased', async () => {
-  await using world = await createFixture();
-  const { ring, clock } = world;
-  const file = path.join(world.folder, 'pillars', 'v000001.json');
+  await using fixture = await createFixture();
+  const { ring, clock } = fixture;
+  const file = path.join(fixture.folder, 'pillars', 'v000001.json');
   await ring.setMinVersion(2);
   const destroyedVersion = await ring.destroy(1, UNDO_MS);
   assert.deepEqual(
@@ -95,7 +95,7 @@ test('a destroyed version can be restored until it is erased', async () => {
   assert.deepEqual(await ring.eraseDue(), []);
   await ring.undestroy(1);
   assert.deepEqual(
-    [listStates(await world.open()), listUsableVersions(ring)],
+    [listStates(await fixture.open()), listUsableVersions(ring)],
     [
       ['1 retired', '2 active'],
       [1, 2],
@@ -106,7 +106,7 @@ test('a destroyed version can be restored until it is erased', async () => {
   await ring.destroy(1, UNDO_MS);
   clock.ms += UNDO_MS;
   await assertRefused(ring.undestroy(1), 'conflict', /is gone/u);
-  const replica = await world.open();
+  const replica = await fixture.open();
   assert.deepEqual(
     (await ring.eraseDue()).map(({ kid }) => kid),
     ['pillars-v1'],
@@ -115,13 +115,13 @@ test('a destroyed version can be restored until it is erased', async () => {
   await replica.refresh();
   assert.deepEqual(await replica.eraseDue(), []);
   await assertRefused(replica.undestroy(1), 'conflict', /is gone/u);
-  assert.deepEqual(listStates(await world.open()), ['1 destroyed', '2 active']);
+  assert.deepEqual(listStates(await fixture.open()), ['1 destroyed', '2 active']);
 });
 
 test('finishes an erasure that a killed process left incomplete', async () => {
-  await using world = await createFixture();
-  const { ring, clock } = world;
-  const file = path.join(world.folder, 'pillars', 'v000001.json');
+  await using fixture = await createFixture();
+  const { ring, clock } = fixture;
+  const file = path.join(fixture.folder, 'pillars', 'v000001.json');
   await ring.setMinVersion(2);
   await ring.destroy(1, 0);
   const before = await readFile(file, 'utf8');
@@ -129,15 +129,15 @@ test('finishes an erasure that a killed process left incomplete', async () => {
   // Simulate a crash between recording the decision and erasing the file.
   await writeFile(file, before);
   clock.ms += 1;
-  const next = await world.open();
+  const next = await fixture.open();
   assert.deepEqual(listUsableVersions(next), [2]);
   assert.equal((await next.eraseDue()).length, 1);
   assert.match(await readFile(file, 'utf8'), /"sealed":null/u);
 });
 
 test('only one of several concurrent decisions takes effect', async () => {
-  await using world = await createFixture();
-  const rings = [world.ring, await world.open(), await world.open()];
+  await using fixture = await createFixture();
+  const rings = [fixture.ring, await fixture.open(), await fixture.open()];
   const results = await Promise.allSettled(rings.map((ring) => ring.setMinVersion(2)));
   assert.ok(results.some(({ status }) => status === 'fulfilled'));
   for (const result of results)
@@ -148,41 +148,42 @@ test('only one of several concurrent decisions takes effect', async () => {
     [2, 2, 2],
   );
   await rings[0]?.destroy(1, UNDO_MS);
-  world.clock.ms += UNDO_MS - 1;
+  fixture.clock.ms += UNDO_MS - 1;
   const [firstUndo, secondUndo] = await Promise.allSettled([rings[0]?.undestroy(1), rings[1]?.undestroy(1)]);
   assert.equal([firstUndo, secondUndo].filter((result) => result?.status === 'fulfilled').length, 1);
 });
 
 test('refuses to start if a decision file is missing or modified, and names it', async () => {
-  await using world = await createFixture();
-  await world.ring.setMinVersion(2);
-  const file = path.join(world.folder, 'pillars.changes', 'c000001.json');
+  await using fixture = await createFixture();
+  await fixture.ring.setMinVersion(2);
+  const file = path.join(fixture.folder, 'pillars.changes', 'c000001.json');
   const text = await readFile(file, 'utf8');
   await writeFile(file, text.replace('"number":1', '"number":2'));
-  await assert.rejects(world.open(), { code: 'misconfigured', message: /c000001/u });
+  await assert.rejects(fixture.open(), { code: 'misconfigured', message: /c000001/u });
 });
 
 test('refreshes a stale keyring before encrypting', async () => {
-  await using world = await createFixture();
-  const stopped = await world.open();
-  await world.ring.rotate();
-  world.clock.ms += 1000;
+  await using fixture = await createFixture();
+  const stopped = await fixture.open();
+  await fixture.ring.rotate();
+  fixture.clock.ms += 1000;
   assert.equal(stopped.active().kid, 'pillars-v2');
   await stopped.prepare(1);
   assert.equal(stopped.active().kid, 'pillars-v3');
 });
 
 test('counts encryptions across replicas and never undercounts', async () => {
-  await using world = await createFixture();
-  const replica = await world.open();
-  const getUseCounts = () => world.ring.versions().map(({ encryptions }) => encryptions / KEY_USES_PER_BYTE);
+  await using fixture = await createFixture();
+  const replica = await fixture.open();
+  const getUseCounts = () =>
+    fixture.ring.versions().map(({ encryptions }) => encryptions / KEY_USES_PER_BYTE);
   assert.deepEqual(getUseCounts(), [0, 0]);
-  await world.ring.prepare(10);
-  await world.ring.prepare(KEY_USES_PER_BYTE - 10);
+  await fixture.ring.prepare(10);
+  await fixture.ring.prepare(KEY_USES_PER_BYTE - 10);
   assert.deepEqual(getUseCounts(), [0, 1]);
-  await world.ring.prepare(1);
+  await fixture.ring.prepare(1);
   await Promise.all(Array.from({ length: 4 }, () => replica.prepare(KEY_USES_PER_BYTE / 2)));
   assert.deepEqual(getUseCounts(), [0, 4]);
-  await (await world.open()).prepare(1);
+  await (await fixture.open()).prepare(1);
   assert.deepEqual(getUseCounts(), [0, 5]);
 });

@@ -25,7 +25,7 @@ export {
 } from './outlines/resolve.ts';
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
 export { describeStop, isStopActive, listStops } from './outlines/stops.ts';
-export { type EstateView, type MergePlan, planMerge, requireMaster } from './plan.ts';
+export { type EstateLookup, type MergePlan, planMerge, requireMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
 export { getInventoryFact, limitRuleMemberships, matchesRule, type RuleCandidate } from './rules/evaluate.ts';
 export { createRuleMatcher } from './rules/matcher.ts';

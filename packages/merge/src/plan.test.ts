@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fc } from '../../../test/support/property.ts';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
-import { type EstateView, planMerge } from './plan.ts';
+import { type EstateLookup, planMerge } from './plan.ts';
 import { createCollectionTree } from './tree.ts';
 
 /** The pools are small so that scopes, names and IDs collide often. Some entries deliberately look like keywords. */
@@ -94,7 +94,7 @@ function getAncestorsIds(estate: Estate, target: string): string[] {
   return [...(self.parentId === undefined ? [] : getAncestorsIds(estate, self.parentId)), target];
 }
 
-function createView(estate: Estate): EstateView {
+function createView(estate: Estate): EstateLookup {
   return {
     task: () => undefined,
     master: () => ({ id: MASTER, envs: [], tokenIds: [], onUnknownMinion: 'refuse', tick: 1 }),

@@ -13,7 +13,7 @@ import { type CollectionTree, withAncestors } from './tree.ts';
 
 const MAX_QUOTED_CHARS = 200;
 
-export type EstateView = {
+export type EstateLookup = {
   master(id: string): MasterRecord | undefined;
   minion(master: string, id: string): MinionRecord | undefined;
   inventory(master: string, id: string): InventoryRecord | undefined;
@@ -48,7 +48,7 @@ export type MergePlan =
  * @throws ColonnadeError `unknown_master`, `unauthorized` (the token is no longer valid), `forbidden`, `bad_request`
  */
 export function planMerge(
-  view: EstateView,
+  view: EstateLookup,
   request: PlanRequest,
   policy: PillarenvPolicy,
   nowMs: number = Date.now(),

@@ -40,10 +40,10 @@ export function deliver(names: LayersByName, mode: 'opened' | 'blind' = 'opened'
   });
   const keys = new Map(selectNeededKeys(allKeys).map((key) => [key.name, key]));
   const facts = buildMinionFacts('m1', 'web-1.example');
-  const opened = mode === 'blind' ? undefined : plaintexts;
+  const availablePlaintexts = mode === 'blind' ? undefined : plaintexts;
   const { resolve, problems } = createOutlineResolver((name) => keys.get(name), {
     facts,
-    plaintexts: opened,
+    plaintexts: availablePlaintexts,
   });
   const pillar = [...keys.values()]
     .filter((key) => !isHiddenKey(key))

@@ -2,7 +2,7 @@ import { type ExpectedDirective, POLICIES_KEY } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { z } from 'zod';
 
-const zDelivered = z.array(
+const zDeliveredPolicies = z.array(
   z.object({
     id: z.string(),
     directives: z.array(z.object({ id: z.string(), digest: z.string().optional() })),
@@ -12,7 +12,7 @@ const zDelivered = z.array(
 
 /** Lists the directives that should report a result for a compiled pillar, in run order. */
 export function listExpectedDirectives(pillar: ValueObject): ExpectedDirective[] {
-  return (zDelivered.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
+  return (zDeliveredPolicies.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
     ({ id: policy, directives, discarded }) => [
       ...directives.map((directive) => ({ ...directive, policy })),
       ...discarded.map(({ id, reason }) => ({ id, policy, discarded: reason })),

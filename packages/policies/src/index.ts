@@ -2,5 +2,5 @@ export { checkCompliance, listExpectedDirectives, type StateReturn } from './com
 export { looksLikeDefinition, parsePolicyDefinition } from './definitions.ts';
 export { foldPolicies } from './fold.ts';
 export { getDefinitionKind } from './kinds.ts';
-export { type LibraryEntry, type RepositoryFiles, readTechniqueLibrary } from './library.ts';
+export { type RepositoryFiles, readTechniqueLibrary, type TechniqueLibraryEntry } from './library.ts';
 export { explainPolicies } from './view.ts';

@@ -7,14 +7,14 @@ import {
   type ValueObject,
   valueFromSaltYaml,
 } from '@colonnade/value';
-import { readDefaultNames } from './default-names.ts';
+import { parseDefaultNames } from './default-names.ts';
 import { parsePolicyDefinition, stripTechniqueVersion, zTechniqueFile } from './definitions.ts';
 
 /** A repository's files, by path. `link` marks a symbolic link or a submodule. */
 export type RepositoryFiles = ReadonlyMap<string, Buffer | 'link'>;
 
 /** A technique in a repository. `value` is its pillar, which can be loaded only if `faults` is empty. */
-export type LibraryEntry = { id: string; path: string; value: ValueObject; faults: string[] };
+export type TechniqueLibraryEntry = { id: string; path: string; value: ValueObject; faults: string[] };
 
 const DEFAULT_NAMES_FILE = 'techniques/default-directive-names.conf';
 const TECHNIQUE_FILE = 'technique.yaml';
@@ -23,9 +23,9 @@ const TECHNIQUE_FILE = 'technique.yaml';
  * Reads every technique under `techniques/CATEGORY/ID/VERSION`, sorted by path. Each fault names its file and, if
  * known, its line.
  */
-export function readTechniqueLibrary(files: RepositoryFiles): LibraryEntry[] {
+export function readTechniqueLibrary(files: RepositoryFiles): TechniqueLibraryEntry[] {
   const names = files.get(DEFAULT_NAMES_FILE);
-  const defaults = readDefaultNames(typeof names === 'object' ? names : new Uint8Array());
+  const defaults = parseDefaultNames(typeof names === 'object' ? names : new Uint8Array());
   const entries = findFolders([...files.keys()]).map((path) => readEntry(path, files, defaults));
   for (const entry of entries) {
     const duplicate = entries.find((other) => other !== entry && other.id === entry.id);
@@ -48,7 +48,7 @@ function readEntry(
   path: string,
   repositoryFiles: RepositoryFiles,
   defaults: ReadonlyMap<string, string>,
-): LibraryEntry {
+): TechniqueLibraryEntry {
   const id = path.split('/').slice(-2).join('/');
   const problems: string[] = [];
   const folderFiles = new Map<string, Buffer>();

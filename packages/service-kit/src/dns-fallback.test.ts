@@ -41,7 +41,7 @@ test('forgets the address of a deleted name, even if the name server answers lat
   const lookup = withDnsFallback((_name, _options, callback) => void pendingCallbacks.push(callback));
   const notFoundError = Object.assign(new Error('gone'), { code: 'ENOTFOUND' });
   for (const error of [null, notFoundError, notFoundError]) {
-    lookup('b.test', {}, (failure, address) => results.push(failure?.code ?? address));
+    lookup('b.test', {}, (error, address) => results.push(error?.code ?? address));
     t.mock.timers.tick(1000);
     pendingCallbacks.pop()?.(error, '192.0.2.1');
   }

@@ -105,7 +105,7 @@ export function createMetrics(service: string): Metrics {
   let processMetrics: Promise<void> | undefined;
   const registers = [registry];
   const addPrefix = (name: string) => `colonnade_${name}`;
-  const kinds: Omit<Metrics, keyof Flows> = {
+  const meters: Omit<Metrics, keyof Flows> = {
     counter: (name, help, labels) =>
       new Counter({ name: addPrefix(name), help, labelNames: [...labels], registers }),
     gauge: (name, help, labels) =>
@@ -125,5 +125,5 @@ export function createMetrics(service: string): Metrics {
     },
     contentType: registry.contentType,
   };
-  return { ...kinds, ...createFlows(kinds) };
+  return { ...meters, ...createFlows(meters) };
 }

@@ -58,7 +58,7 @@ function* compareLists(
    * Reports the items up to these indexes as different. Items that pair up count as changed, and the rest as added or
    * removed.
    */
-  function* differUpTo(endBefore: number, endAfter: number): Generator<ValueDifference> {
+  function* reportDifferencesUpTo(endBefore: number, endAfter: number): Generator<ValueDifference> {
     for (; i < endBefore && j < endAfter; i++, j++)
       yield* findDifferences(before[i] as Value, after[j] as Value, isLeaf, [...steps, j]);
     for (; i < endBefore; i++) yield { steps: [...steps, i], before: before[i] as Value };
@@ -68,7 +68,7 @@ function* compareLists(
   let seenAfter = 0;
   for (const { added, removed, count } of changes) {
     const isCommon = !added && !removed;
-    if (isCommon) yield* differUpTo(seenBefore, seenAfter);
+    if (isCommon) yield* reportDifferencesUpTo(seenBefore, seenAfter);
     if (!added) seenBefore += count;
     if (!removed) seenAfter += count;
     if (isCommon) {
@@ -76,5 +76,5 @@ function* compareLists(
       j = seenAfter;
     }
   }
-  yield* differUpTo(before.length, after.length);
+  yield* reportDifferencesUpTo(before.length, after.length);
 }

@@ -207,8 +207,8 @@ function editCommentedFlowList(text: string, list: YAMLSeq, before: Value[], aft
     ];
   });
   const from = getNodeOffset(list);
-  const lead = text.slice(findLineStart(text, from), from).search(/[^ -]|$/u);
-  const margin = ' '.repeat(beginsLine(text, from) ? lead : lead + 2);
+  const lineIndent = text.slice(findLineStart(text, from), from).search(/[^ -]|$/u);
+  const margin = ' '.repeat(beginsLine(text, from) ? lineIndent : lineIndent + 2);
   const body = [...lines, ...(comments.at(-1) ?? [])].map((line) => `${margin}  ${line}\n`).join('');
   return [{ from, to: findNodeEnd(text, list), text: `[\n${body}${margin}]` }];
 }
@@ -261,8 +261,10 @@ function replaceSlot(text: string, { node, from, indicator, indent }: Slot, afte
   const end = Math.max(from, findNodeEnd(text, node));
   const to = findLineEnd(text, end);
   const isOneLine = to === findLineEnd(text, from);
-  const opening = /^(?:[ \t]+[&!|>]\S*)*([ \t]+#.*)$/u.exec(text.slice(from, findLineEnd(text, from)))?.[1];
-  const comment = isOneLine ? text.slice(end, to).trimEnd() : (opening ?? '');
+  const openingComment = /^(?:[ \t]+[&!|>]\S*)*([ \t]+#.*)$/u.exec(
+    text.slice(from, findLineEnd(text, from)),
+  )?.[1];
+  const comment = isOneLine ? text.slice(end, to).trimEnd() : (openingComment ?? '');
   const anchor = node?.anchor === undefined ? '' : ` &${node.anchor}`;
   const isInBrackets = isCollection(node) && node.flow && node.tag === undefined && node.items.length > 0;
   const isFlow = isInBrackets && typeof after === 'object' && !isMarker(after);

@@ -24,7 +24,7 @@ export function matchListItems(list: YAMLSeq, before: readonly Value[], after: r
     }
   };
   matchBy((item) => stringifyOrdered(item));
-  const { byKey, byPosition } = createIdentifiers(before, after);
+  const { byKey, byPosition } = createKeyGetters(before, after);
   matchBy(byKey);
   matchBy(byPosition);
   if (before.length === after.length)
@@ -44,7 +44,7 @@ function listFields(item: Value): (readonly [string, Value])[] {
 }
 
 /** Creates the ways to recognize an edited mapping. Each returns a text that identifies the item. */
-function createIdentifiers(...lists: (readonly Value[])[]): Record<'byKey' | 'byPosition', ItemKeyGetter> {
+function createKeyGetters(...lists: (readonly Value[])[]): Record<'byKey' | 'byPosition', ItemKeyGetter> {
   const serializeField = ([key, value]: readonly [string, Value]) => stringifyOrdered([key, value]);
   const groups = lists.map((list) => Map.groupBy(list.flatMap(listFields), serializeField));
   const repeated = groups.flatMap((group) =>

@@ -93,7 +93,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
 
-  const watch = createAuditTelemetry(logger, metrics);
+  const auditTelemetry = createAuditTelemetry(logger, metrics);
   const openPolicyFilter = (policyFile: string | undefined): EventFilter | undefined => {
     if (policyFile === undefined) return undefined;
     return createPolicyFilter(
@@ -101,7 +101,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
         openPolicySource({
           file: policyFile,
           strict: config.auditStrictPolicy,
-          telemetry: watch,
+          telemetry: auditTelemetry,
           flows: metrics,
         }),
       ),
@@ -178,7 +178,7 @@ function createLogBackend(
       format: config.logFormat,
       filter,
       maxBytes: config.logMaxSizeMb * MEGABYTE,
-      keep: {
+      retention: {
         maxBackups: config.logMaxBackups,
         maxAgeDays: config.logMaxAgeDays,
         compress: config.logCompress,
@@ -199,11 +199,11 @@ function createWebhookIfConfigured(
   filter: EventFilter | undefined,
 ): WebhookBackend | undefined {
   if (config.webhookConfigFile === undefined) return undefined;
-  const poster = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigInvalid);
-  if (poster.hasCleartextCredentials) telemetry.credentialsUnencrypted();
+  const client = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigInvalid);
+  if (client.hasCleartextCredentials) telemetry.credentialsUnencrypted();
   return createWebhookBackend(
     {
-      poster,
+      client,
       batchMaxWaitMs: config.webhookBatchMaxWaitMs,
       throttleQps: config.webhookThrottleQps,
       throttleBurst: config.webhookThrottleBurst,

@@ -44,24 +44,24 @@ describe('the file', () => {
         },
         { limitMs: 30_000 },
       );
-    return { log, dir, start, has: waitForIds };
+    return { log, dir, start, waitForIds };
   };
 
   test('holds every acknowledged record once, in the order of the stream, across restarts', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     const expectedIds = await publishMany(sink.publisher, 'before', 100);
     for (const [name, fsync] of Object.entries({ first: 'always', second: 'never', third: 'batch' })) {
       await using _running = await start({ AUDIT_LOG_FSYNC: fsync });
       expectedIds.push(...(await publishMany(sink.publisher, name, 300)));
-      await has(expectedIds);
+      await waitForIds(expectedIds);
     }
     assert.deepEqual([...(await readIds(log))].sort(), [...expectedIds].sort());
   });
 
   test('starts with a gap record if the stream was drained into another file', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     await using _running = await start();
-    await has(await publishMany(sink.publisher, 'after', 5));
+    await waitForIds(await publishMany(sink.publisher, 'after', 5));
     const [first] = (await readLines(log)).map((line) => JSON.parse(line) as AuditEvent);
     assert.equal(first?.verb, 'gap');
     assert.equal(first?.annotations?.['colonnade/gap-reason'], 'before_this_file');
@@ -69,22 +69,22 @@ describe('the file', () => {
   });
 
   test('continues without losing records after a move, a deletion or SIGHUP', async () => {
-    const { log, dir, start, has } = await prepareLog();
+    const { log, dir, start, waitForIds } = await prepareLog();
     await using _running = await start();
     const expectedIds = await publishMany(sink.publisher, 'kept', 50);
-    await has(expectedIds);
+    await waitForIds(expectedIds);
     const moved = path.join(dir, 'moved-away');
     await rename(log, moved);
     process.kill(process.pid, 'SIGHUP');
     await waitFor('a new file without any record', async () => (await readFile(log)).length === 0);
     expectedIds.push(...(await publishMany(sink.publisher, 'moved', 50)));
-    await has(expectedIds, [moved]);
+    await waitForIds(expectedIds, [moved]);
     const second = path.join(dir, 'second');
     await link(log, second);
     const flow = publishMany(sink.publisher, 'deleted', 2000);
     await rm(log);
     expectedIds.push(...(await flow));
-    await has(expectedIds, [moved, second]);
+    await waitForIds(expectedIds, [moved, second]);
     const ids = await readIds(log, [moved, second]);
     assert.deepEqual(ids.filter((id) => !id.startsWith('gap-')).sort(), [...expectedIds].sort());
     const verified = await verifyLog(log, await sink.anchors());
@@ -93,9 +93,9 @@ describe('the file', () => {
   });
 
   test('reports how many records were lost when another program truncates it', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     await using _running = await start();
-    await has(await publishMany(sink.publisher, 'cut', 20));
+    await waitForIds(await publishMany(sink.publisher, 'cut', 20));
     const fullText = await readFile(log, 'utf8');
     await truncate(log, Buffer.byteLength(fullText.split('\n').slice(0, 11).join('\n').concat('\n')));
     await publishMany(sink.publisher, 'more', 1);
@@ -109,10 +109,10 @@ describe('the file', () => {
   });
 
   test('has no partial or missing lines when it is compressed and rotated every few milliseconds', async () => {
-    const { log, dir, start, has } = await prepareLog();
+    const { log, dir, start, waitForIds } = await prepareLog();
     const expectedIds = await publishMany(sink.publisher, 'rotated', 6000, 'x'.repeat(2500));
     const running = await start({ AUDIT_LOG_MAXSIZE: '1', AUDIT_LOG_COMPRESS: 'true' });
-    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
+    assert.deepEqual((await waitForIds(expectedIds)).sort(), [...expectedIds].sort());
     await waitFor(
       'compression',
       async () => (await readdir(dir)).filter((name) => name.endsWith('.log.gz')).length >= 15,
@@ -143,7 +143,7 @@ describe('the file', () => {
     await using disk = await mountSmallDisk(6);
     const filler = path.join(disk.path, 'filler');
     await writeFile(filler, Buffer.alloc(4 * 1024 * 1024));
-    const { log, start, has } = await prepareLog(path.join(disk.path, 'audit'));
+    const { log, start, waitForIds } = await prepareLog(path.join(disk.path, 'audit'));
     await using running = await start({ AUDIT_LOG_MAXSIZE: '1' });
     const expectedIds = await publishMany(sink.publisher, 'full', 1200, 'y'.repeat(2500));
     const isFull = async () => /ENOSPC/u.test(await (await fetch(`${running.url}/readyz`)).text());
@@ -157,7 +157,7 @@ describe('the file', () => {
     const before = await waitFor('whole lines', () => readIds(log));
     assert.ok(before.length < expectedIds.length, 'all of it fitted');
     await rm(filler);
-    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
+    assert.deepEqual((await waitForIds(expectedIds)).sort(), [...expectedIds].sort());
     await waitFor('ready', async () => (await fetchReadyStatus(running)) === 200);
     assert.equal((await verifyLog(log, await sink.anchors())).fault, undefined);
   });
@@ -200,33 +200,33 @@ describe('the file', () => {
   });
 
   test('only one of two replicas writes, and the other takes over when it stops', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     const first = await start();
     const expectedIds = await publishMany(sink.publisher, 'one', 50);
-    await has(expectedIds);
+    await waitForIds(expectedIds);
     await using second = await start();
     assert.equal(await fetchReadyStatus(second), 200);
     expectedIds.push(...(await publishMany(sink.publisher, 'still', 50)));
-    await has(expectedIds);
+    await waitForIds(expectedIds);
     assert.match(await (await fetch(`${second.url}/metrics`)).text(), /audit_sink_file_writer\{[^}]*\} 0/u);
     await first[Symbol.asyncDispose]();
     expectedIds.push(...(await publishMany(sink.publisher, 'two', 50)));
-    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
+    assert.deepEqual((await waitForIds(expectedIds)).sort(), [...expectedIds].sort());
     assert.equal((await readIds(log)).filter((id) => !id.startsWith('gap-')).length, expectedIds.length);
   });
 
   test('a replica stops writing when its lock file is removed, and one of two replicas continues', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     await using first = await start();
     const expectedIds = await publishMany(sink.publisher, 'held', 50);
-    await has(expectedIds);
+    await waitForIds(expectedIds);
     await using second = await start();
     for (const round of [1, 2]) {
       // The lock is checked before a write, not during one, so wait until the last write is in the journal.
       await waitFor('the journal', async () => (await verifyLog(log, [])).fault === undefined);
       await rm(`${log}.lock`);
       expectedIds.push(...(await publishMany(sink.publisher, `removed-${round}`, 200)));
-      await has(expectedIds);
+      await waitForIds(expectedIds);
       const readWriterGauges = async () => {
         const responses = await Promise.all([first, second].map(({ url }) => fetch(`${url}/metrics`)));
         const matches = await Promise.all(
@@ -246,7 +246,7 @@ describe('the file', () => {
   });
 
   test('an invalid event becomes a dead letter without blocking later ones', async () => {
-    const { start, has } = await prepareLog();
+    const { start, waitForIds } = await prepareLog();
     await using _running = await start();
     const before = (await sink.deadLetters()).length;
     const good = encode(zAuditEvent, buildAuditEvent('good'));
@@ -263,7 +263,7 @@ describe('the file', () => {
     ];
     for (const [payload] of bad) await publish(sink.publisher, Buffer.from(payload as never));
     await publish(sink.publisher, good);
-    assert.deepEqual(await has(['good']), ['good']);
+    assert.deepEqual(await waitForIds(['good']), ['good']);
     const letters = (await sink.deadLetters()).slice(before);
     assert.deepEqual(
       letters.map((letter) => letter.reason),
@@ -276,7 +276,7 @@ describe('the file', () => {
   });
 
   test('writes each record of a batched message once, on its own line', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     await using _running = await start({ AUDIT_LOG_MAXSIZE: '1' });
     const expectedIds: string[] = [];
     for (let i = 0; i < 30; i += 1) {
@@ -287,14 +287,14 @@ describe('the file', () => {
       );
       expectedIds.push(...ids);
     }
-    assert.deepEqual(await has(expectedIds), expectedIds);
+    assert.deepEqual(await waitForIds(expectedIds), expectedIds);
     const { fault, lines } = await verifyLog(log, await sink.anchors());
     assert.equal(fault, undefined);
     assert.ok(lines >= expectedIds.length);
   });
 
   test('keeps strings with line breaks and separators on one line, and preserves them exactly', async () => {
-    const { log, start, has } = await prepareLog();
+    const { log, start, waitForIds } = await prepareLog();
     await using _running = await start();
     const nasty = 'a\nb\r\nc\u2028d\u2029e\u0085f\u0000g\t"\\ü😀<&>';
     const event = buildAuditEvent('nasty', {
@@ -317,7 +317,7 @@ describe('the file', () => {
       2,
     );
     await publish(sink.publisher, Buffer.from(pretty));
-    await has(['nasty', 'pretty']);
+    await waitForIds(['nasty', 'pretty']);
     const bytes = await readFile(log, 'utf8');
     const lines = bytes.split(/[\n\u2028\u2029\r]/u).filter((line) => line !== '' && !line.includes('"gap"'));
     assert.equal(lines.length, 2);
@@ -329,9 +329,9 @@ describe('the file', () => {
   });
 
   test('the stream drops records once the file has them', async () => {
-    const { start, has } = await prepareLog();
+    const { start, waitForIds } = await prepareLog();
     await using _running = await start();
-    await has(await publishMany(sink.publisher, 'trim', 30));
+    await waitForIds(await publishMany(sink.publisher, 'trim', 30));
     const observer = await sink.bus.connectObserver();
     await waitFor('an empty stream', async () => {
       const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);

@@ -8,7 +8,7 @@ import { fc } from '../../../test/support/property.ts';
 import { cacheLatestTimes } from '../src/file/prune.ts';
 import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './search-log.ts';
 
-const reads = (count: number) => Array<EventKind>(count).fill('read');
+const buildReads = (count: number) => Array<EventKind>(count).fill('read');
 
 async function find(log: SearchableLog, query: AuditLogQuery) {
   const skipped: SkippedLines[] = [];
@@ -59,7 +59,7 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
     async (batches, starts, compresses, damage) => {
       await using log = await openSearchableLog();
       for (const { before, messages, after, rotates, caches } of batches) {
-        await log.write([...reads(before), ...messages, ...reads(after)]);
+        await log.write([...buildReads(before), ...messages, ...buildReads(after)]);
         if (rotates) await log.rotate();
         if (caches) await cacheTimes(log);
       }
@@ -87,7 +87,7 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
 
 test('it does not verify older lines, but reports a recent line that was backdated', async () => {
   await using log = await openSearchableLog();
-  await log.write(reads(200));
+  await log.write(buildReads(200));
   const since = seqToTimestamp(190);
   await edit(log.file, (text) => text.replace(seqToTimestamp(187), seqToTimestamp(1)));
   const { found, skipped } = await find(log, { since });
@@ -99,9 +99,9 @@ test('it does not verify older lines, but reports a recent line that was backdat
 /** Returns a log whose first 100 records are in a rotated file that the cache knows. */
 async function openRotated(first: EventKind = 'read') {
   const log = await openSearchableLog();
-  await log.write([first, ...reads(99)]);
+  await log.write([first, ...buildReads(99)]);
   await log.rotate();
-  await log.write(reads(100));
+  await log.write(buildReads(100));
   const rotated = (await log.names.listRotated())[0]?.log ?? '';
   // A whole second, so that a test can restore it exactly.
   await utimes(rotated, 1, 1);

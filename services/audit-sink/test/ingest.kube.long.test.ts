@@ -34,7 +34,7 @@ rules:
 `;
 
 /** Simulates clients with every kind of write, refused requests, a watch, and bodies that are hard to preserve. */
-async function useKube(kube: Kube): Promise<void> {
+async function generateTraffic(kube: Kube): Promise<void> {
   const configmap = (name: string, data: Record<string, string>) => ({
     apiVersion: 'v1',
     kind: 'ConfigMap',
@@ -69,7 +69,7 @@ const PASSWORD = 'correct-horse-battery';
 const ENCODED = Buffer.from(PASSWORD).toString('base64');
 
 /** Sends a password and a token in every form that reaches the audit log, and returns the token. */
-async function useCredentials(kube: Kube): Promise<string> {
+async function sendCredentials(kube: Kube): Promise<string> {
   const secret = (name: string) =>
     JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData: { key: PASSWORD } });
   const shell = await createKubectlShell(kube);
@@ -184,7 +184,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   const find = async (...args: string[]) => (await cli.pipe(['audit', 'find', ...args, '--json'])).stdout;
 
   test('its own log matches what it sends to the ingest endpoint, event by event', async () => {
-    await useKube(kube);
+    await generateTraffic(kube);
     await (await createKubectlShell(kube))('kubectl get --raw /version --as=impersonated');
     await waitFor('all of their events', assertEqualLogs, WAIT_OPTIONS);
     const events = await readSinkEvents();
@@ -203,7 +203,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   });
 
   test('credentials are masked wherever the API server puts them, and the rest of the event stays', async () => {
-    const token = await useCredentials(kube);
+    const token = await sendCredentials(kube);
     await waitFor(
       'the last event',
       async () => /ResponseComplete/u.test(await find('--resource', 'tokenreviews')),

@@ -181,7 +181,7 @@ test('while records flow, the log is rotated every few milliseconds', async () =
       maxBytes: 4 * 1024,
       fsync: 'batch',
       acceptGapTo: 0,
-      keep: { maxBackups: 0, maxAgeDays: 0, compress: true },
+      retention: { maxBackups: 0, maxAgeDays: 0, compress: true },
     },
     { bus, telemetry, wakePruning: () => wakePruning() },
   );

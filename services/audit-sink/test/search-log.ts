@@ -73,7 +73,7 @@ export async function openSearchableLog() {
       sync: false,
       onRotated() {},
       onReplaced() {},
-      describeLoss: async () => [],
+      buildLossEntries: async () => [],
     });
   };
   let writer = await open();

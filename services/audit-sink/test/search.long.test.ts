@@ -26,7 +26,7 @@ import { prepareSink, publishMany } from './support.ts';
 const GENEROUS_BUDGET_MS = 600_000;
 const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
 
-const reads = (count: number): EventKind[] => Array<EventKind>(count).fill('read');
+const buildReads = (count: number): EventKind[] => Array<EventKind>(count).fill('read');
 
 async function readPages(
   log: SearchableLog,
@@ -123,7 +123,7 @@ const anyBatch = fc
     fc.array(fc.constantFrom(...(Object.keys(EVENT_KINDS) as EventKind[])), { maxLength: 3 }),
     fc.constantFrom(0, 1, 20, 45, 45, 70, 150),
   )
-  .map(([kinds, count]) => [...kinds, ...reads(count)]);
+  .map(([kinds, count]) => [...kinds, ...buildReads(count)]);
 const anyRound = fc.record({
   batches: fc.array(anyBatch, { minLength: 1, maxLength: 4 }),
   mishap: fc.constantFrom(...(Object.keys(MISHAPS) as (keyof typeof MISHAPS)[])),
@@ -157,18 +157,18 @@ test('a search that skips finds what the plain scan finds, whatever happens to t
 
 test('a change is found where the log had only reads before it was rolled back', async () => {
   await using log = await openSearchableLog();
-  await log.write(reads(100));
+  await log.write(buildReads(100));
   await MISHAPS.setBack(log, 0.5);
-  await log.write(['change', ...reads(100)]);
+  await log.write(['change', ...buildReads(100)]);
   assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).items.length, 1);
 });
 
 test('a search skips the reads that the writer has noted, and another replica reads them once', async () => {
   await using log = await openSearchableLog();
-  await log.write(['change', ...reads(1500), 'noEvent', 'begun', 'refused']);
-  for (let batch = 0; batch < 50; batch += 1) await log.write(reads(2));
+  await log.write(['change', ...buildReads(1500), 'noEvent', 'begun', 'refused']);
+  for (let batch = 0; batch < 50; batch += 1) await log.write(buildReads(2));
   await log.rotate();
-  await log.write([...reads(100), 'reveal', ...reads(100)]);
+  await log.write([...buildReads(100), 'reveal', ...buildReads(100)]);
   assert.equal(await countParsed(log, log.stretchCache), 3);
   const replicaCache = createStretchCache();
   assert.equal(await countParsed(log, replicaCache), 1804);
@@ -180,7 +180,7 @@ test('a search skips the reads that the writer has noted, and another replica re
 test('a change is found in a list of events, after reads and filtered events', async () => {
   await using log = await openSearchableLog();
   await log.write(
-    [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
+    [[...buildReads(50), 'begun', 'noEvent', 'change', ...buildReads(50)], 'begun', ...buildReads(50)],
     ({ stage }) => (stage === 'RequestReceived' ? 'None' : 'Metadata'),
   );
   assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).items.length, 1);
@@ -189,7 +189,7 @@ test('a change is found in a list of events, after reads and filtered events', a
 
 test('a compressed log of reads is read once', async () => {
   await using log = await openSearchableLog();
-  await log.write(reads(100));
+  await log.write(buildReads(100));
   await MISHAPS.compressed(log);
   assert.equal(await countParsed(log, log.stretchCache), 100);
   assert.equal(await countParsed(log, log.stretchCache), 0);
@@ -197,7 +197,7 @@ test('a compressed log of reads is read once', async () => {
 
 test('a notable line that was changed between skipped reads is counted', async () => {
   await using log = await openSearchableLog();
-  await log.write([...reads(50), 'change', ...reads(50)]);
+  await log.write([...buildReads(50), 'change', ...buildReads(50)]);
   await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
   assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.stretchCache)).unverified, 1);
 });

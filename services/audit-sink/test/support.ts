@@ -127,13 +127,13 @@ export async function readLines(logPath: string, extra: readonly string[] = []):
   const listFiles = () => readdir(path.dirname(logPath)).catch((): string[] => []);
   for (;;) {
     const names = await listFiles();
-    const lines = await readListed(logPath, names, extra);
+    const lines = await readListedFiles(logPath, names, extra);
     // Retry if a file was rotated or compressed in the meantime, because its lines would be missing.
     if (isDeepStrictEqual(await listFiles(), names)) return lines;
   }
 }
 
-async function readListed(
+async function readListedFiles(
   logPath: string,
   names: readonly string[],
   extra: readonly string[],

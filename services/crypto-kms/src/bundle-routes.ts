@@ -39,7 +39,7 @@ async function createBundle(
     await deps.tokens.verify(token, master);
     checkBatchBytes(items);
     // Use a separate rate limit for bundles, or the first merge would be counted twice.
-    checkRate(deps.limit, `bundles of ${master}`, items.length);
+    checkRate(deps.rateLimiter, `bundles of ${master}`, items.length);
     const decrypted = await processEachItem(items, call, ({ context, enc }) => {
       checkMergeScope(context, master, minion_id);
       return openValue(deps.keys, buildAad(context), enc);
@@ -78,7 +78,7 @@ async function releaseKeys(
         derivedKeys[position] ??= deriveBundleKey(deps.keys, label).toString('base64');
         secrets += label.secrets;
       }
-      checkRate(deps.limit, master, secrets);
+      checkRate(deps.rateLimiter, master, secrets);
     } catch (error) {
       const { code, message } = await recordRefusal(
         error,

@@ -27,7 +27,7 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
 /** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
 export function tokenJobs(
   { tokensKeepDays: days }: KmsConfig,
-  { readers, dateGuard }: { readers: TokenRegistry; dateGuard: DateGuard },
+  { tokenRegistry, dateGuard }: { tokenRegistry: TokenRegistry; dateGuard: DateGuard },
   telemetry: Telemetry,
 ) {
   return {
@@ -35,7 +35,8 @@ export function tokenJobs(
       everyMs: 3_600_000,
       async run() {
         const nowMs = dateGuard.trustedNowMs();
-        if (days !== undefined && nowMs !== undefined) await readers.removeExpired(nowMs - days * 86_400_000);
+        if (days !== undefined && nowMs !== undefined)
+          await tokenRegistry.removeExpired(nowMs - days * 86_400_000);
       },
       backoff: { firstMs: 1000, maxMs: 600_000 },
       logFailure: telemetry.tokenCleanupFailed,

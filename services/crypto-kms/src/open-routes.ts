@@ -33,14 +33,14 @@ type Response = z.output<typeof kmsOpenForMerger.response>;
 export type MergerOpenDeps = {
   keys: KekProvider;
   tokens: MasterTokens;
-  limit: RateLimiter;
+  rateLimiter: RateLimiter;
   trail: AuditTrail;
   telemetry: Telemetry;
 };
 
 /** Decrypts the secrets for one merge, authorized by the token of the requesting master. */
 export function createMergerOpenHandler(deps: MergerOpenDeps) {
-  const { keys, tokens, limit, trail, telemetry } = deps;
+  const { keys, tokens, rateLimiter, trail, telemetry } = deps;
   const begin = (
     user: { username: string; groups: readonly string[] },
     request: Request,
@@ -65,7 +65,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
     let items: ItemResult<Value>[];
     try {
       checkBatchBytes(request.items);
-      checkRate(limit, master, request.items.length);
+      checkRate(rateLimiter, master, request.items.length);
       items = await processEachItem(request.items, call, ({ context, enc }) => {
         checkMergeScope(context, master, minion_id);
         return openValue(keys, buildAad(context), enc);
@@ -90,8 +90,8 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
  * Counts secrets against a master's rate limit.
  * @throws ColonnadeError `rate_limited`
  */
-export function checkRate(limit: RateLimiter, master: string, secrets: number): void {
-  if (!limit.take(master, secrets).allowed) {
+export function checkRate(rateLimiter: RateLimiter, master: string, secrets: number): void {
+  if (!rateLimiter.take(master, secrets).allowed) {
     throw new ColonnadeError('rate_limited', 'the master has exceeded its rate limit for items per second');
   }
 }

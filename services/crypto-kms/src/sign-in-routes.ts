@@ -15,13 +15,13 @@ import type { SignIns } from './sign-ins.ts';
 type Deps = {
   check: SignInCheck;
   signIns: SignIns;
-  readers: TokenRegistry;
+  tokenRegistry: TokenRegistry;
   guard: GrantGuard;
   trail: AuditTrail;
 };
 
 /** Routes for the two ways to sign in: with an issuer's token, or with a grant from an API token. */
-export function signInRoutes({ check, signIns, readers, guard, trail }: Deps): Route[] {
+export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: Deps): Route[] {
   return [
     createRoute(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
       const objectRef = { resource: 'sign-ins', name: token_id };
@@ -52,7 +52,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Deps): R
         runAuditedChange,
         async (holder) => {
           // Otherwise a sign-in could extend itself forever.
-          if ((await readers.find(holder.tokenId)) === undefined)
+          if ((await tokenRegistry.find(holder.tokenId)) === undefined)
             throw new ColonnadeError('forbidden', 'only an API token can be exchanged for a sign-in');
           const nowMs = Date.now();
           const parent = { kind: 'traded' as const, sub: holder.sub, parent_id: holder.tokenId, rights: [] };

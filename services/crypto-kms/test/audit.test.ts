@@ -131,27 +131,27 @@ test('does nothing that needs an audit record while records cannot be stored', a
 
 test('merges continue while their records fit in the buffer, and every record is eventually stored', async () => {
   await removeStream();
-  let answered = 0;
-  let refused = 0;
+  let answeredCount = 0;
+  let refusedCount = 0;
   const countRefusals = () => kms.logLines.filter((line) => line.includes('request refused')).length;
   const refusalsBefore = countRefusals();
   // The publishers hold a few records in addition to the buffer.
-  for (let i = 0; i < 60 && refused < 3; i += 1) {
+  for (let i = 0; i < 60 && refusedCount < 3; i += 1) {
     // After the first refusal the buffer is known to be full, so a short timeout is safe.
-    await merge(refused === 0 ? 5000 : 300).then(
-      () => (answered += 1),
+    await merge(refusedCount === 0 ? 5000 : 300).then(
+      () => (answeredCount += 1),
       (error: { code: string }) => {
         assert.ok(['overloaded', 'unavailable'].includes(error.code), error.code);
-        refused += 1;
+        refusedCount += 1;
       },
     );
   }
-  assert.equal(refused, 3);
+  assert.equal(refusedCount, 3);
   await waitFor('the service to give them up too', () => countRefusals() >= refusalsBefore + 3);
-  assert.ok(answered >= BUFFER, `${answered}`);
+  assert.ok(answeredCount >= BUFFER, `${answeredCount}`);
   await restoreStream();
   await waitFor('all records', async () => (await countPending()) === 0);
-  assert.equal(await countMerges(), answered);
+  assert.equal(await countMerges(), answeredCount);
   await merge(5000);
 });
 

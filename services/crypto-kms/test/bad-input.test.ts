@@ -42,10 +42,10 @@ async function sendRaw(
   body: string | Uint8Array,
   budgetMs = '5000',
 ) {
-  const head = headers();
-  head.set(HEADER_BUDGET_MS, budgetMs);
-  head.set(HEADER_REPLY_KEY, replyKey);
-  const reply = await connection.request(subject, body, { timeout: 5000, headers: head });
+  const requestHeaders = headers();
+  requestHeaders.set(HEADER_BUDGET_MS, budgetMs);
+  requestHeaders.set(HEADER_REPLY_KEY, replyKey);
+  const reply = await connection.request(subject, body, { timeout: 5000, headers: requestHeaders });
   const code = reply.headers?.get('Nats-Service-Error') || 'ok';
   return { code, text: code === 'ok' ? '' : reply.json<{ message: string }>().message };
 }

@@ -61,10 +61,10 @@ describe('fuzzing a running KMS', () => {
 
   /** Sends a raw request and returns the reply's code and text. */
   async function sendRaw(connection: NatsConnection, subject: string, body: string) {
-    const head = headers();
-    head.set(HEADER_BUDGET_MS, '5000');
-    head.set(HEADER_REPLY_KEY, replyKey);
-    const reply = await connection.request(subject, body, { timeout: 5000, headers: head });
+    const requestHeaders = headers();
+    requestHeaders.set(HEADER_BUDGET_MS, '5000');
+    requestHeaders.set(HEADER_REPLY_KEY, replyKey);
+    const reply = await connection.request(subject, body, { timeout: 5000, headers: requestHeaders });
     return { code: reply.headers?.get('Nats-Service-Error') || 'ok', text: reply.string() };
   }
 

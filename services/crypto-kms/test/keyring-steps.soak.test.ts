@@ -151,8 +151,8 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
       testCase.name === 'first'
         ? undefined
         : await openKeyring(buildOptions({ ...world, root: ROOT, oldRoot: '' }, stateDir));
-    const order = JSON.stringify({ step, when, below: stateDir });
-    const args = [order, testCase.name, stateDir, world.root, world.oldRoot, String(world.nowMs)];
+    const killPoint = JSON.stringify({ step, when, below: stateDir });
+    const args = [killPoint, testCase.name, stateDir, world.root, world.oldRoot, String(world.nowMs)];
     const isDone = await runKillable(program, path.join(dir.path, 'order'), args);
 
     const copy = `${stateDir}-backup`;

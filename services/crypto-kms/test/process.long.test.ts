@@ -25,14 +25,14 @@ function startProcess(overrides: Record<string, string> = {}) {
   for (const stream of [child.stdout, child.stderr])
     stream?.on('data', (chunk) => (captured.output += chunk));
   const exited = once(child, 'exit').then(([code]) => code as number | null);
-  return { child, seen: captured, exited };
+  return { child, captured, exited };
 }
 
 const findReadyUrl = (output: string) => /"url":"(http:[^"]+)".*"msg":"ready"/u.exec(output)?.[1];
 
 test('reports readiness, serves requests and shuts down cleanly', async () => {
-  const { child, seen, exited } = startProcess();
-  const url = await waitFor('the ready line', () => findReadyUrl(seen.output));
+  const { child, captured, exited } = startProcess();
+  const url = await waitFor('the ready line', () => findReadyUrl(captured.output));
   assert.equal((await fetch(`${url}/readyz`)).status, 200);
   const api = await kms.bus.connectAs('pillar-api');
   const context = { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'x' };
@@ -40,18 +40,18 @@ test('reports readiness, serves requests and shuts down cleanly', async () => {
   assert.ok(items[0]?.ok);
   child.kill('SIGTERM');
   assert.equal(await exited, 0);
-  assert.match(seen.output, /"msg":"stopped"/u);
+  assert.match(captured.output, /"msg":"stopped"/u);
   assert.equal((await kms.readAuditRecords()).filter((record) => record.verb === 'seal').length, 1);
   for (const secret of [KEK_B64, kms.env.NATS_NKEY_SEED, kms.admin.token])
-    assert.ok(!seen.output.includes(secret));
+    assert.ok(!captured.output.includes(secret));
 });
 
 test('exits 78 on a bad setting, giving the reason but not the value', async () => {
   const wrong = Buffer.alloc(31, 7).toString('base64');
-  const { seen, exited } = startProcess({ PILLARS_KEK_B64: wrong });
+  const { captured, exited } = startProcess({ PILLARS_KEK_B64: wrong });
   assert.equal(await exited, 78);
-  assert.match(seen.output, /PILLARS_KEK_B64 holds 31 bytes/u);
-  assert.ok(!seen.output.includes(wrong));
+  assert.match(captured.output, /PILLARS_KEK_B64 holds 31 bytes/u);
+  assert.ok(!captured.output.includes(wrong));
 });
 
 test('restarts with one intact key after being killed at any point in its first start', async () => {
@@ -62,8 +62,8 @@ test('restarts with one intact key after being killed at any point in its first 
     child.kill('SIGKILL');
     await exited;
   }
-  const { child, seen, exited } = startProcess({ KMS_STATE_DIR: stateDir });
-  await waitFor('the ready line', () => findReadyUrl(seen.output));
+  const { child, captured, exited } = startProcess({ KMS_STATE_DIR: stateDir });
+  await waitFor('the ready line', () => findReadyUrl(captured.output));
   child.kill('SIGTERM');
   assert.equal(await exited, 0);
 });

@@ -130,7 +130,7 @@ test('concurrent changes on two hosts create once, remove once and count every a
   assert.equal(created.filter(Boolean).length, 1);
   for (const replica of replicas) assert.equal(await replica.read('x', zText), String(created.indexOf(true)));
   assert.equal((await Promise.all(replicas.map((replica) => replica.remove('x')))).filter(Boolean).length, 1);
-  await Promise.all(replicas.map((replica) => replica.add('n', 2)));
+  await Promise.all(replicas.map((replica) => replica.addToCounter('n', 2)));
   await a.refresh();
   assert.equal(a.readCounter('n'), 8);
   assert.equal((await readSnapshots()).length, 1);
@@ -217,7 +217,7 @@ test('the state can approach its size limit but not exceed it', async () => {
   const [a] = await openTwoHosts();
   const noise = (share: number) => randomBytes(Math.floor(share * LIMITS.kmsStateBytes)).toString('base64');
   await a.create('large', zText, noise(0.9));
-  for (let i = 0; i < 3; i++) await a.add('n', 1);
+  for (let i = 0; i < 3; i++) await a.addToCounter('n', 1);
   await assertRejectsWithCode(a.create('more', zText, noise(0.2)), 'too_large');
   assert.equal((await openStreamState(buildHostOptions('a'))).readCounter('n'), 3);
 });

@@ -5,7 +5,7 @@ import type { Bus, Delivery, MessageTask, MessageVerdict } from '@colonnade/bus'
 import {
   type AffectedTarget,
   cloudEventType,
-  type EventType,
+  type EstateEventType,
   eventSubject,
   hooksConsumer,
 } from '@colonnade/contracts';
@@ -28,7 +28,7 @@ function buildDelivery([type, data]: SentEvent, i: number): Delivery {
   const metadata = { subject: eventSubject(type), tries: 1, storedAtNs: 0n };
   return { ...metadata, seq: i + 1, payload: Buffer.from(payload) };
 }
-type SentEvent = readonly [EventType, object];
+type SentEvent = readonly [EstateEventType, object];
 
 async function runTask({ ordered, finish }: MessageTask): Promise<MessageVerdict> {
   try {

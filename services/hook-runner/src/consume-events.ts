@@ -97,7 +97,7 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
   const { source, runner, telemetry } = deps;
   const isWanted = await source.readFilter?.();
   const hasHooks = new Map<HookEventName, boolean>();
-  const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
+  const skipIfNoHooks = async (event: HookEventName): Promise<boolean> => {
     if (isWanted !== undefined) return false;
     if (!hasHooks.has(event)) hasHooks.set(event, await runner.hasHooks(event));
     if (hasHooks.get(event)) return false;
@@ -111,14 +111,11 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
       return {};
     }
     const hookEvent = source.findHookEvent?.(delivery.subject);
-    if (hookEvent !== undefined && (await passesWithoutHooks(hookEvent))) return {};
+    if (hookEvent !== undefined && (await skipIfNoHooks(hookEvent))) return {};
     const { event, planned } = planDelivery(delivery, deps) ?? {};
     if (event === undefined) return {};
     // A rejected inventory is written to a file even if there are no hooks.
-    if (
-      planned === undefined ||
-      (planned.inventory === undefined && (await passesWithoutHooks(planned.event)))
-    )
+    if (planned === undefined || (planned.inventory === undefined && (await skipIfNoHooks(planned.event))))
       return { finish: async () => notifyMinionRemoved(event, source) };
     return {
       ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, deps) },

@@ -77,7 +77,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadershipFailed,
   });
-  const runHooks = (
+  const hooksJob = (
     source: HookEventSource,
     executor = { runner, getConcurrency: () => config.concurrency },
   ): Job =>
@@ -85,7 +85,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
       consumeEvents(bus, source, executor.runner, executor.getConcurrency, telemetry, { intake, hooks }),
     );
   return {
-    runEstateHooks: runHooks({
+    runEstateHooks: hooksJob({
       consumer: hooksConsumer,
       check: assertEventMatchesSubject,
       plan: planRun,
@@ -93,7 +93,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
       onMinionRemoved: (minion) =>
         recordTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
     }),
-    runServiceHooks: runHooks(
+    runServiceHooks: hooksJob(
       {
         consumer: serviceHooksConsumer,
         plan: planExternalRun,

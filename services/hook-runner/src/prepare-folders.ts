@@ -31,14 +31,14 @@ export async function prepareHookFolders(hooksDir: string): Promise<string[]> {
  * even though it might lack the shipped hook.
  * @returns false if another runner created the folder in the meantime
  */
-async function copyAtomically(name: HookEventName, to: string): Promise<boolean> {
-  const tempFolder = await mkdtemp(`${to}.new-`);
+async function copyAtomically(name: HookEventName, destination: string): Promise<boolean> {
+  const tempFolder = await mkdtemp(`${destination}.new-`);
   try {
-    const draft = path.join(tempFolder, path.basename(to));
+    const draft = path.join(tempFolder, path.basename(destination));
     await cp(path.join(SHIPPED_HOOKS_DIR, name), draft, { recursive: true });
     const readme = `# ${name}\n\n${describeHookEvent(name)}\n\n${README_FOOTER}\n`;
     await writeFile(path.join(draft, 'README.md'), readme, { mode: 0o644 });
-    return await rename(draft, to).then(
+    return await rename(draft, destination).then(
       () => true,
       (error: NodeJS.ErrnoException) => {
         if (error.code === 'ENOTEMPTY' || error.code === 'EEXIST') return false;

@@ -72,9 +72,10 @@ describe('the queue', () => {
 
   test('sends lists to their masters in order, at most 500 minions at a time, and skips a list that is being written', async () => {
     const requests: string[] = [];
-    const many = Array.from({ length: 501 }, (_, i) => `east/m-${i}\n`).join('');
-    const { left } = await runRound({ b: many, a: 'west/x\n', 'c.new': 'east/y\n' }, ({ master, minions }) =>
-      requests.push(`${master} ${minions.length}`),
+    const longList = Array.from({ length: 501 }, (_, i) => `east/m-${i}\n`).join('');
+    const { left } = await runRound(
+      { b: longList, a: 'west/x\n', 'c.new': 'east/y\n' },
+      ({ master, minions }) => requests.push(`${master} ${minions.length}`),
     );
     assert.deepEqual(requests, ['west 1', 'east 500', 'east 1']);
     assert.deepEqual(left, ['c.new']);

@@ -13,7 +13,7 @@ export type Telemetry = ReturnType<typeof createTelemetry>;
 /** A log line shows at most this many items of a list, plus the total. The history has the full list. */
 const MAX_LOGGED_ITEMS = 20;
 /** How long an interrupted generation still counts as failing while it waits to be retried. */
-const BROKEN_RETRY_MS = 30_000;
+const INTERRUPTED_RETRY_MS = 30_000;
 const DURATION_BUCKETS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
 export function createTelemetry(logger: Logger, metrics: Metrics, generationLevel?: string) {
@@ -123,8 +123,8 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
     ['outcome'],
   );
   const flow = metrics.flow('generations');
-  const general = logger.child({ namespace: 'policy.generation' });
-  const timing = logger.child({ namespace: 'policy.generation.timing' });
+  const generationLogger = logger.child({ namespace: 'policy.generation' });
+  const timingLogger = logger.child({ namespace: 'policy.generation.timing' });
   return {
     setChangesPending: (isWaiting: boolean) => flow.setQueueLength(Number(isWaiting)),
     generationStarted: (
@@ -132,16 +132,19 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
       touched: number,
       causes: readonly string[],
       totals: object | undefined,
-    ) => general.info({ generation, ...totals, touched, causes }, 'Start policy generation'),
+    ) => generationLogger.info({ generation, ...totals, touched, causes }, 'Start policy generation'),
     generationPlanned: (generation: string, nodes: number) =>
-      general.info({ generation, nodes }, 'Touched nodes will be compiled'),
+      generationLogger.info({ generation, nodes }, 'Touched nodes will be compiled'),
     /** When `uncompared` is 0, `nodesSoFar` is the total for the generation. */
     writingPolicies: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
-      general.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
+      generationLogger.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
     minionReportFailed: (generation: string, err: unknown) =>
-      general.warn({ generation, err }, "Cannot report the minions' states; pillar-api will ask for them"),
+      generationLogger.warn(
+        { generation, err },
+        "Cannot report the minions' states; pillar-api will ask for them",
+      ),
     generationPublishFailed: (err: unknown) =>
-      general.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
+      generationLogger.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });
@@ -150,33 +153,36 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
       minions.inc({ outcome: 'failed' }, failed.length);
       for (const [step, ms] of times.steps) {
         steps.observe({ step }, ms / 1000);
-        timing.info({ generation, step, ms: Math.round(ms) }, 'Timing summary');
+        timingLogger.info({ generation, step, ms: Math.round(ms) }, 'Timing summary');
       }
-      timing.info(
+      timingLogger.info(
         { generation, updated: updated.length, ms: Math.round(times.totalMs) },
         'Timing summary, total',
       );
       const failureSample = { failed: failed.slice(0, MAX_LOGGED_ITEMS), failedCount: failed.length };
       const fields = { generation, endedAt, updated: updated.length, ...failureSample, reason };
-      if (status === 'finished') general.info(fields, 'Successful policy update');
-      else general.error(fields, 'Policy update failed');
+      if (status === 'finished') generationLogger.info(fields, 'Successful policy update');
+      else generationLogger.error(fields, 'Policy update failed');
     },
     policiesChecked: (checked: number, total: number, ms: number) =>
-      general.info({ checked, of: total, ms: Math.round(ms) }, 'policies on disk compared with the database'),
+      generationLogger.info(
+        { checked, of: total, ms: Math.round(ms) },
+        'policies on disk compared with the database',
+      ),
     policiesUnusable: (minion: string, error: unknown) =>
-      general.error({ minion, err: error }, 'cannot repair the policy folder'),
+      generationLogger.error({ minion, err: error }, 'cannot repair the policy folder'),
     policiesDiffer: (minions: readonly string[]) =>
-      general.warn(
+      generationLogger.warn(
         { minions: minions.slice(0, MAX_LOGGED_ITEMS), count: minions.length },
         'policies on disk differ from the database; regenerating them',
       ),
     generationRetryScheduled: (generation: string, { atMostMs, failures }: GenerationBackoff) =>
-      general.warn(
+      generationLogger.warn(
         { generation, failures, ms: Math.round(atMostMs) },
         'Policy generation will be retried after a delay',
       ),
     minionRetriesScheduled: (generation: string, retries: readonly MinionRetry[]) =>
-      general.info(
+      generationLogger.info(
         {
           generation,
           minions: retries.length,
@@ -186,11 +192,14 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
       ),
     generationInterrupted(generation: string, error: unknown) {
       generations.inc({ status: 'broken' });
-      flow.recordFailure(error, BROKEN_RETRY_MS);
-      general.error({ generation, err: error }, 'Policy generation was interrupted and will be retried');
+      flow.recordFailure(error, INTERRUPTED_RETRY_MS);
+      generationLogger.error(
+        { generation, err: error },
+        'Policy generation was interrupted and will be retried',
+      );
     },
     generationsFailed: (error: unknown) =>
-      general.error({ err: error }, 'Cannot run generations; trying again'),
+      generationLogger.error({ err: error }, 'Cannot run generations; trying again'),
   };
 }
 

@@ -32,15 +32,15 @@ test('a hook runs only for the events that it names, unless it names them wrongl
 });
 
 test('a slow hook holds up only its own subject', async () => {
-  const hold = `${world.dir}/hold`;
-  await writeFile(hold, '');
-  const wait = `while [ $COLONNADE_EVENT_TYPE = slow ] && [ -e ${hold} ]; do sleep 0.1; done`;
-  await world.addHook('external-event', 'a', `${wait}; echo $COLONNADE_EVENT_TYPE >> $OUT`);
+  const holdFile = `${world.dir}/hold`;
+  await writeFile(holdFile, '');
+  const waitScript = `while [ $COLONNADE_EVENT_TYPE = slow ] && [ -e ${holdFile} ]; do sleep 0.1; done`;
+  await world.addHook('external-event', 'a', `${waitScript}; echo $COLONNADE_EVENT_TYPE >> $OUT`);
   const quick = Array.from({ length: 20 }, (_, i) => `quick${i}`);
   for (const type of ['slow', 'behind']) await world.publishServiceEvent('shop', type, {}, '/slow');
   for (const type of quick) await world.publishServiceEvent('shop', type, {}, '/quick');
   await waitForLine('quick19');
-  await rm(hold);
+  await rm(holdFile);
   await waitForLine('behind');
   assert.deepEqual(await world.readOutput(), [...quick, 'slow', 'behind']);
 });

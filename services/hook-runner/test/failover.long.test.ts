@@ -21,22 +21,22 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   await hosts.waitForRoles({ a: 'leader', b: 'standby' });
   await hosts.changePillars();
   await waitFor('the first refresh', () => new Set(salt.refreshed).size === ids.length, LONG_WAIT);
-  const refuse = '! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"';
+  const refuseScript = '! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"';
   await hosts.addHook(
     'policy-generation-node-ready',
     '10',
-    `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`,
+    `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuseScript}`,
   );
   salt.isDown = true;
   await hosts.changePillars({ 'served-0': 'refused', 'served-1': 'second' });
   // This hook ignores TERM, and exits when the test removes its pid file or its folder.
-  const hang = `trap '' TERM; echo $$ > ${dir}/pid; while [ -e ${dir}/pid ]; do sleep 0.2; done`;
-  await hosts.addHook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hang}`);
-  const isAlive = `grep -qs '^State:.[^Z]' /proc/$(cat ${dir}/pid || echo none)/status`;
+  const hangScript = `trap '' TERM; echo $$ > ${dir}/pid; while [ -e ${dir}/pid ]; do sleep 0.2; done`;
+  await hosts.addHook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hangScript}`);
+  const isAliveScript = `grep -qs '^State:.[^Z]' /proc/$(cat ${dir}/pid || echo none)/status`;
   await hosts.addHook(
     'key-changed',
     '20',
-    `if ${isAlive}; then echo next overlaps; else echo next; fi >> $OUT`,
+    `if ${isAliveScript}; then echo next overlaps; else echo next; fi >> $OUT`,
   );
 
   await t.test(

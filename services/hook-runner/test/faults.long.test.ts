@@ -123,15 +123,15 @@ describe('a runner that is killed', () => {
       const ran = new Set(lines);
       for (const { results, status } of runs) {
         assert.equal(results.length, 3);
-        const unknown = results.filter((result) => result.status === 'unknown').length;
-        assert.equal(status, unknown === 0 ? 'ok' : 'warning');
+        const unknownCount = results.filter((result) => result.status === 'unknown').length;
+        assert.equal(status, unknownCount === 0 ? 'ok' : 'warning');
       }
-      const unknown = runs
+      const unknownCount = runs
         .flatMap(({ results }) => results)
         .filter(({ status }) => status === 'unknown').length;
-      assert.ok(ran.size >= 3 * clocks.length - unknown, `${ran.size} ran, ${unknown} unknown`);
+      assert.ok(ran.size >= 3 * clocks.length - unknownCount, `${ran.size} ran, ${unknownCount} unknown`);
       // Each kill interrupts at most as many hooks as can run at once.
-      assert.ok(unknown <= 3 * 4, `${unknown} unknown`);
+      assert.ok(unknownCount <= 3 * 4, `${unknownCount} unknown`);
     },
   );
 });

@@ -67,7 +67,7 @@ export async function prepareHosts(
     }),
   ]);
   const operator = await bus.connectRaw('operator');
-  const newestGeneration = async () =>
+  const fetchNewestGeneration = async () =>
     (await api.request(hooksGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
   const buildEnv = (host: string, overrides: Record<string, string> = {}) => ({
     ...prepared.env,
@@ -113,10 +113,10 @@ export async function prepareHosts(
     },
     /** Changes pillars and waits for a generation to finish. */
     async changePillars(values: Record<string, string> = {}) {
-      const before = await waitFor('a leader', newestGeneration, LONG_WAIT);
+      const before = await waitFor('a leader', fetchNewestGeneration, LONG_WAIT);
       for (const [id, value] of Object.entries(values)) pillars.set(id, value);
       await api.request(hooksGenerate, { all: false }, startCall(30_000));
-      await waitFor('a generation', async () => (await newestGeneration()) !== before, LONG_WAIT);
+      await waitFor('a generation', async () => (await fetchNewestGeneration()) !== before, LONG_WAIT);
     },
     /** Returns the value that a master with `serve: generation` would get. */
     async fetchServedValue(id: string, budgetMs = 30_000) {

@@ -9,7 +9,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import type { RunLedger } from '../src/run/run-hooks.ts';
 import { createHookFolder, getOnlyResult, isRunning, type TestHookFolder } from './hooks-support.ts';
 
-const short = { warnMs: 50, killMs: 300 };
+const shortTimeouts = { warnMs: 50, killMs: 300 };
 const fixture = path.join(import.meta.dirname, 'fixtures', 'run-folder.ts');
 
 async function waitForPid(hooks: TestHookFolder, name: string): Promise<number> {
@@ -22,8 +22,8 @@ function blockUntilWritten(
   ...names: readonly string[]
 ): { ledger: RunLedger } {
   const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
-  const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
-  return { ledger: { find: () => undefined, recordBegin() {}, recordPid: started, recordResult() {} } };
+  const recordPid = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
+  return { ledger: { find: () => undefined, recordBegin() {}, recordPid, recordResult() {} } };
 }
 
 describe('a hook that', { concurrency: 4 }, () => {
@@ -31,7 +31,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await using hooks = await createHookFolder();
     await hooks.add('10', 'echo begun; echo > ready; sleep 600');
     await hooks.add('20', 'exit 0');
-    const run = await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'ready'));
+    const run = await hooks.run({ timeouts: shortTimeouts }, blockUntilWritten(hooks, 'ready'));
     assert.equal(run.status, 'error');
     assert.deepEqual(run.slow, ['10']);
     assert.deepEqual(run.notRun, ['20']);
@@ -44,7 +44,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await using hooks = await createHookFolder();
     await hooks.add('10', `trap '' TERM; sleep 600 & echo $! > child; while :; do sleep 600; done`);
     const { status, signal } = getOnlyResult(
-      await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'child')),
+      await hooks.run({ timeouts: shortTimeouts }, blockUntilWritten(hooks, 'child')),
     );
     assert.deepEqual([status, signal], ['killed', 'SIGKILL']);
     const child = await waitForPid(hooks, 'child');
@@ -91,7 +91,7 @@ describe('a hook that', { concurrency: 4 }, () => {
       `trap 'sleep 0.2; echo cleaned; exit 7' TERM; (echo > ready; exec sleep 600) & wait`,
     );
     const { status, code, stdout } = getOnlyResult(
-      await hooks.run({ timeouts: short, graceMs: 20_000 }, blockUntilWritten(hooks, 'ready')),
+      await hooks.run({ timeouts: shortTimeouts, graceMs: 20_000 }, blockUntilWritten(hooks, 'ready')),
     );
     assert.deepEqual([status, code, stdout], ['killed', 7, 'cleaned\n']);
   });

@@ -9,7 +9,7 @@ import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { createHookFolder, type TestHookFolder } from './hooks-support.ts';
 
-const FOLDERS = getCaseCount(150, 40);
+const CASE_COUNT = getCaseCount(150, 40);
 
 const skip =
   findOnPath('run-parts', process.env).length === 0 && 'no run-parts on the PATH (Debian: debianutils)';
@@ -82,8 +82,8 @@ test('for any folder, runs the same hooks in the same order as run-parts, and st
       counts.ran += expected.ran.length;
       counts.stopped += expected.ok ? 0 : 1;
     }),
-    { numRuns: FOLDERS },
+    { numRuns: CASE_COUNT },
   );
   // Check that the cases were not trivial, since empty folders would always match.
-  assert.ok(counts.ran > FOLDERS * 0.66 && counts.stopped > FOLDERS / 15, JSON.stringify(counts));
+  assert.ok(counts.ran > CASE_COUNT * 0.66 && counts.stopped > CASE_COUNT / 15, JSON.stringify(counts));
 });

@@ -14,13 +14,13 @@ const LONG = { timeout: 600_000 };
 /** Sets up runners with a hook that notes where it starts, and then waits for as long as the test holds it. */
 async function prepareRunners() {
   const hosts = await prepareHosts(new Map([['web', 'first']]));
-  const hold = `${hosts.dir}/hold`;
+  const holdFile = `${hosts.dir}/hold`;
   await hosts.addHook('policy-generation-started', '10', 'echo "generation $HOST" >> $OUT');
   await hosts.addHook(
     'external-event',
     '10',
     `echo "event $HOST $COLONNADE_EVENT_ID $COLONNADE_EVENT_SUBJECT $$" >> $OUT
-while [ -e ${hold} ]; do sleep 0.2; done
+while [ -e ${holdFile} ]; do sleep 0.2; done
 [ $COLONNADE_EVENT_TYPE != bad ] || { echo "failed on $HOST"; exit 1; }`,
   );
   const readLines = async (kind: string) =>
@@ -62,12 +62,12 @@ while [ -e ${hold} ]; do sleep 0.2; done
     /** Sends events, and returns once `running` of their hooks are being held. */
     async hold(count: number, running: number) {
       const before = (await readStarts()).length;
-      await writeFile(hold, '');
+      await writeFile(holdFile, '');
       await send(count);
       await waitFor('held hooks', async () => (await readStarts()).length >= before + running, LONG_WAIT);
       return (await readStarts()).slice(before);
     },
-    release: () => rm(hold),
+    release: () => rm(holdFile),
     /** Checks that each event's hook started once and in order, and returns the results that are not `ok`. */
     async finish() {
       const isDone = async () => (await hosts.api.readConsumerState(serviceHooksConsumer)).waiting === 0;

@@ -7,7 +7,7 @@ import {
   type CloudEvent,
   cloudEventType,
   decodeAuditMessage,
-  type EventType,
+  type EstateEventType,
   encode,
   eventMsgId,
   eventSubject,
@@ -71,13 +71,13 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
     /** Returns the lines that hooks wrote to `$OUT`. */
     readOutput: async () =>
       (await readFile(path.join(dir, 'out'), 'utf8').catch(() => '')).split('\n').slice(0, -1),
-    async publish(type: EventType | string, subject: string, data: object): Promise<CloudEvent> {
+    async publish(type: EstateEventType | string, subject: string, data: object): Promise<CloudEvent> {
       tick += 1;
       const event: CloudEvent = {
         specversion: '1.0',
         id: `i.${tick}.0`,
         source: 'urn:colonnade:estate',
-        type: cloudEventType(type as EventType),
+        type: cloudEventType(type as EstateEventType),
         subject,
         time: '2026-01-31T12:00:00.000Z',
         datacontenttype: 'application/json',
@@ -86,7 +86,7 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
         data: fromPlain(data),
       };
       const payload = encode(zCloudEvent, event);
-      const message = { subject: eventSubject(type as EventType), msgId: eventMsgId(event), payload };
+      const message = { subject: eventSubject(type as EstateEventType), msgId: eventMsgId(event), payload };
       const publisher = type.startsWith('key.') ? await bus.connectAs('crypto-kms') : api;
       await publisher.publishDurable(message, startCall(5000));
       return event;

@@ -86,7 +86,7 @@ type PickDeps<Name extends keyof JobDeps> = Pick<JobDeps, Name>;
 
 export type JobName =
   | keyof ReturnType<typeof estateJobs>
-  | keyof ReturnType<typeof upkeepJobs>
+  | keyof ReturnType<typeof maintenanceJobs>
   | keyof ReturnType<typeof expiryJobs>
   | keyof ReturnType<typeof identityJobs>
   | keyof ReturnType<typeof httpJobs>
@@ -152,7 +152,7 @@ export function estateJobs(
   } satisfies JobTable;
 }
 
-export function upkeepJobs(
+export function maintenanceJobs(
   deps: PickDeps<'config' | 'store' | 'retention' | 'rewrap' | 'telemetry' | 'estate' | 'dateGuard'>,
 ) {
   const { config, store, retention, rewrap, telemetry } = deps;

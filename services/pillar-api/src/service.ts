@@ -16,12 +16,12 @@ export async function createPillarApi(
 ): Promise<RunningService & { url: string }> {
   await using stack = new AsyncDisposableStack();
   const base = await openBaseContext(stack, config, logger);
-  const events = addEventsFeature(base);
-  const api = config.apiRole === 'events' ? undefined : addApiFeature(base, events);
+  const eventsFeature = addEventsFeature(base);
+  const api = config.apiRole === 'events' ? undefined : addApiFeature(base, eventsFeature);
   const denials = addDenialLimit(base);
   stack.use(base.jobs.start());
   await serveBus(base, api);
-  const url = await serveHttp(base, { eventsFeature: events, api, denials });
+  const url = await serveHttp(base, { eventsFeature, api, denials });
   const resources = stack.move();
   return { url, announce: { url }, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

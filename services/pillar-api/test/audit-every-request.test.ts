@@ -52,10 +52,10 @@ describe('every HTTP request', () => {
           extraHeaders.includes('Upgrade') ? `${requestHead}, close` : requestHead,
         );
         const expectedStatus = isAuthenticated ? status : 401;
-        const reason = isAuthenticated ? code : 'unauthorized';
+        const expectedCode = isAuthenticated ? code : 'unauthorized';
         assert.match(response, new RegExp(`^HTTP/1.1 ${expectedStatus} `, 'u'));
         assert.match(response, new RegExp(`\r\naudit-id: ${id}\r\n`, 'iu'));
-        if (expectedStatus >= 400) assert.match(response, new RegExp(`"code":"${reason}"`, 'u'));
+        if (expectedStatus >= 400) assert.match(response, new RegExp(`"code":"${expectedCode}"`, 'u'));
         const findCompletedRecord = async () =>
           (await readAuditRecords(world.bus)).find(
             ({ auditID, stage }) => auditID === id && stage === 'ResponseComplete',
@@ -63,7 +63,7 @@ describe('every HTTP request', () => {
         const { requestURI, user, responseStatus } = await waitFor('the record', findCompletedRecord);
         assert.deepEqual(
           [requestURI, user.username, responseStatus?.code, responseStatus?.reason],
-          [uri, isAuthenticated ? 'bootstrap-admin' : 'system:anonymous', expectedStatus, reason],
+          [uri, isAuthenticated ? 'bootstrap-admin' : 'system:anonymous', expectedStatus, expectedCode],
         );
       });
     }

@@ -259,11 +259,11 @@ function readEvents({ bus }: ApiWorld, startClock: number, endClock: number): Pr
 
 /**
  * Creates two collections with two minions and the initial pillars, plus a third minion with its own pillar.
- * @param guard if given, protects the second collection. `approver` is a client of the user `lead`
+ * @param protection if given, protects the second collection. `approver` is a client of the user `lead`
  */
 export async function createScenario(
   { world: { admin }, masters, store }: ChangeTestContext,
-  guard?: { approver: ApiClient; trusted: string[] },
+  protection?: { approver: ApiClient; trusted: string[] },
 ) {
   const sendOk = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
     const response = await sendPlain(admin, method, url, body, headers);
@@ -296,11 +296,11 @@ export async function createScenario(
     versions.set(name, [
       (await sendOk('POST', '/pillars', { ...inCollection(ids[0]), name, ...content })) as ChangeModelPillar,
     ]);
-  if (guard !== undefined)
+  if (protection !== undefined)
     await sendOk(
       'PUT',
       `/protections/${ids[1]}`,
-      { collection: ids[1], approvers: ['lead'], trusted: guard.trusted },
+      { collection: ids[1], approvers: ['lead'], trusted: protection.trusted },
       { 'if-none-match': '*' },
     );
   const initialPillars = [...versions.values()].flat();
@@ -377,8 +377,8 @@ export async function createScenario(
       );
       const { effects, digest } = (id ? await sendOk('GET', `/proposals/${id}/effects`) : {}) as ProposalPlan;
       const isApplied = id && (way === 'proposal' || way === 'approval');
-      if (id && way === 'approval' && guard !== undefined) {
-        await sendPlain(guard.approver, 'POST', `/proposals/${id}/approve`, { digest });
+      if (id && way === 'approval' && protection !== undefined) {
+        await sendPlain(protection.approver, 'POST', `/proposals/${id}/approve`, { digest });
         clock = await readClock();
       }
       if (id && !isApplied)
@@ -444,7 +444,7 @@ export async function createScenario(
         return await send('DELETE', ownerUrl);
     }
   }
-  return { guarded: ids[1], read, clock: () => clock, runStep, end };
+  return { protectedCollection: ids[1], read, clock: () => clock, runStep, end };
 }
 
 async function importRecord(client: ApiClient, record: object, query = ''): Promise<Prediction> {

@@ -63,16 +63,16 @@ describe('the lifecycle of a minion', () => {
   const readEventTypes = async (subject: string) => (await readEvents(subject)).map(({ type }) => type);
 
   test('with only_new, a registered minion keeps its inventory, or its lack of one', async () => {
-    const offer = async (facts: object) => {
+    const sendOnlyNew = async (facts: object) => {
       const body = { master: 'east', minion_id: 'ssh-1', ...facts };
       return (await sendPlain(world.admin, 'POST', '/inventories?only_new=true', body)).status;
     };
-    assert.deepEqual([await offer({}), await offer(FACTS)], [201, 200]);
+    assert.deepEqual([await sendOnlyNew({}), await sendOnlyNew(FACTS)], [201, 200]);
     await register('ssh-1');
-    assert.deepEqual([await offer({}), await offer(FACTS)], [409, 200]);
+    assert.deepEqual([await sendOnlyNew({}), await sendOnlyNew(FACTS)], [409, 200]);
     assert.equal((await remove('ssh-1')).status, 204);
     assert.equal((await register('ssh-1')).status, 201);
-    assert.equal(await offer(FACTS), 409);
+    assert.equal(await sendOnlyNew(FACTS), 409);
     assert.equal((await remove('ssh-1')).status, 204);
   });
 

@@ -306,7 +306,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
     await estate.write(mutations);
     await assertMembershipsCurrent(store);
     const findings = await checkReferences();
-    assert.deepEqual(findings, await createBrokenReferenceCheck(estate.other, references)());
+    assert.deepEqual(findings, await createBrokenReferenceCheck(estate.writerStore, references)());
     const broken = await countBroken(store);
     assert.equal(Number(/\d+/u.exec(findings[0]?.problem?.title ?? '') ?? 0), broken);
 

@@ -11,16 +11,22 @@ import { createNamedActor } from '../src/estate/pipeline-types.ts';
 import { buildMembershipWrite } from '../src/minions/membership/reconcile.ts';
 import { compareRecords } from '../src/pipeline/records.ts';
 
-/** `store` and `other` share one file, the way that two processes do. Only `other` writes. */
+/** `store` and `writerStore` share one file, the way that two processes do. Only `writerStore` writes. */
 export async function openTestEstate() {
   await using stack = new AsyncDisposableStack();
   const path = `${stack.use(await tempDir('narrow')).path}/estate.sqlite`;
-  const other = stack.use(await openSqliteStore({ path }));
+  const writerStore = stack.use(await openSqliteStore({ path }));
   const store = stack.use(await openSqliteStore({ path }));
   const write = (mutations: readonly Mutation[], isTrial = false) =>
-    other.write({ mutations, events: [], by: 'ann', atMs: 0, clearance: { isAutomatic: !isTrial, isTrial } });
+    writerStore.write({
+      mutations,
+      events: [],
+      by: 'ann',
+      atMs: 0,
+      clearance: { isAutomatic: !isTrial, isTrial },
+    });
   const resources = stack.move();
-  return { store, other, write, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+  return { store, writerStore, write, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** Minions have a dot in their IDs. */

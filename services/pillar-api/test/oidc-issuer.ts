@@ -7,13 +7,13 @@ import { findFreePort } from '../../../test/support/free-port.ts';
 export type OidcIssuer = AsyncDisposable & {
   url: string;
   /** The number of requests for each path. */
-  asked: Map<string, number>;
+  requestCounts: Map<string, number>;
   /** Adds a key and signs with it from now on. Earlier keys stay in the set. */
   addKey(alg?: string): Promise<string>;
   /** Takes a key out of the published set; it can still sign. */
   withdrawKey(kid: string): void;
   /** Overrides the responses for discovery and the key set. Undefined restores the correct ones. */
-  answer: { status?: number; body?: string } | undefined;
+  responseOverride: { status?: number; body?: string } | undefined;
   /** The response of the UserInfo endpoint. */
   userInfo: object;
   sign(claims?: JWTPayload, options?: { kid?: string; header?: object; issuer?: string }): Promise<string>;
@@ -31,8 +31,8 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
   let newestKid = '';
   const issuer: OidcIssuer = {
     url: '',
-    asked: requestCounts,
-    answer: undefined,
+    requestCounts,
+    responseOverride: undefined,
     userInfo: {},
     async addKey(alg = 'RS256') {
       const { privateKey, publicKey } = await generateKeyPair(alg, { extractable: true });
@@ -77,8 +77,8 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
         const tokens = { id_token, access_token: 'unused', token_type: 'Bearer' };
         const pages = { '/jwks': jwks, '/token': tokens, '/userinfo': issuer.userInfo };
         const defaultBody = JSON.stringify(pages[path as keyof typeof pages] ?? discovery);
-        response.writeHead(issuer.answer?.status ?? 200, { 'content-type': 'application/json' });
-        response.end(issuer.answer?.body ?? defaultBody);
+        response.writeHead(issuer.responseOverride?.status ?? 200, { 'content-type': 'application/json' });
+        response.end(issuer.responseOverride?.body ?? defaultBody);
       });
       const { promise, resolve } = Promise.withResolvers<void>();
       server.listen(port, '127.0.0.1', resolve);

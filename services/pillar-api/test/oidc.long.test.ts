@@ -200,14 +200,14 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
       await assertRefused(token, /signature|key/u);
     }
     assert.equal(
-      otherIssuer.asked.get('/jwks'),
+      otherIssuer.requestCounts.get('/jwks'),
       1,
       'a token says where its keys are, and nobody looks there',
     );
   });
 
   test('an unknown key ID triggers a key fetch, but not for every token', async () => {
-    const countJwksRequests = () => issuer.asked.get('/jwks') ?? 0;
+    const countJwksRequests = () => issuer.requestCounts.get('/jwks') ?? 0;
     const first = countJwksRequests();
     for (let i = 0; i < 40; i += 1) {
       await assertRefused(await signToken(['staff']).then((t) => withKid(t, `made-up-${i}`)), /key/u);
@@ -278,10 +278,10 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     const fetchWhoami = (bearer: string) => createApiClient(secondApi.url, bearer).send('GET', '/whoami');
     const token = await signToken(['staff']);
     for (const body of ['{}', 'no json', JSON.stringify({ issuer: 'https://x', jwks_uri: 'https://x' })]) {
-      issuer.answer = { body };
+      issuer.responseOverride = { body };
       assertProblem(await fetchWhoami(token), 503, 'unavailable');
     }
-    issuer.answer = undefined;
+    issuer.responseOverride = undefined;
     await issuer.stop();
     assert.equal((await fetchWhoami(world.adminToken)).status, 200);
     await issuer.start();

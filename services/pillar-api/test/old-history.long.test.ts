@@ -75,7 +75,7 @@ async function growHistory(store: EstateStore, pids: readonly string[], rounds: 
 for (const { name, open, pillars, skip } of STORES) {
   test(`${name}: ten times the history takes no more reading`, { skip }, async (t) => {
     await using counted = await open(t);
-    const { store, count } = counted;
+    const { store, countVisitedRows } = counted;
     const pids = buildNames('p', pillars);
     const first = [
       h.putMaster('m'),
@@ -87,11 +87,11 @@ for (const { name, open, pillars, skip } of STORES) {
     await store.write(h.batch([await move(store, 'left', 'other'), h.deletePillar('gone')], [], { atMs: 1 }));
     const baselineCounts = new Map<string, number>();
     for (const [readName, read] of Object.entries(await growHistory(store, pids, 4, 1000)))
-      baselineCounts.set(readName, await count(read));
+      baselineCounts.set(readName, await countVisitedRows(read));
     for (const [readName, read] of Object.entries(await growHistory(store, pids, 45, 2000)))
       await t.test(readName, async (subtest) => {
         const before = baselineCounts.get(readName) ?? 0;
-        const after = await count(read);
+        const after = await countVisitedRows(read);
         subtest.diagnostic(`${before} rows, then ${after}`);
         assert.ok(after > 0 && after <= before * 1.2 + 5, `${before} rows, then ${after}`);
       });
@@ -99,7 +99,7 @@ for (const { name, open, pillars, skip } of STORES) {
 
   test(`${name}: after a write, concurrent callers read only the new references`, { skip }, async (t) => {
     await using counted = await open(t);
-    const { store, count } = counted;
+    const { store, countVisitedRows } = counted;
     await importAll(store, [
       ...buildNames('whole', 100).map((pid) => h.createPillar(pid, SECRET)),
       ...buildNames('fields', 100).map((pid) => createOutline(pid, { '!sealed': 'a'.repeat(12) })),
@@ -108,7 +108,7 @@ for (const { name, open, pillars, skip } of STORES) {
     await references();
     await h.writeTick(store, createOutline('new', { '!ref': 'target' }));
     const read = async () => assert.ok((await references()).referrers.has('target'));
-    const visited = await count(() => Promise.all(Array.from({ length: 32 }, read)));
+    const visited = await countVisitedRows(() => Promise.all(Array.from({ length: 32 }, read)));
     assert.ok(visited < 32, `${visited} rows`);
   });
 

@@ -6,8 +6,8 @@ import {
   BULK_MEDIA_TYPES,
   cloudEventType,
   decodeTree,
+  ESTATE_EVENT_TYPES,
   EVENT_DATA,
-  EVENT_TYPES,
   encodeTree,
   OPERATIONS,
   type Operation,
@@ -220,7 +220,7 @@ describe('the served document', () => {
       const { value } = await api.call('GET', `/events?match=${type}`);
       return (value as { items: { event: { data: Value } }[] }).items.map(({ event }) => event.data);
     };
-    for (const type of [...EVENT_TYPES, 'key.rotated', 'generation.finished'] as const) {
+    for (const type of [...ESTATE_EVENT_TYPES, 'key.rotated', 'generation.finished'] as const) {
       await waitFor(`an event ${cloudEventType(type)}`, async () => (await fetchEventData(type)).length > 0);
       const schema: z.ZodType = EVENT_DATA[type];
       // Decoding drops unknown fields and fills in missing facts, so only data that fits exactly comes back the same.

@@ -184,19 +184,19 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     await addProtected('steer', ['steer-1', 'steer-2']);
     await addCollection('canary');
     await addPillar('canary', 'debug_user', { value: 'root' });
-    const report = (minion_id: string) =>
+    const reportInventory = (minion_id: string) =>
       sendOk('POST /inventories', { master: 'east', minion_id, os: { name: 'Canary' } });
     await addMinion('bare');
-    await report('bare');
+    await reportInventory('bare');
     const rule = { field: 'os.name', op: 'eq', value: 'Canary' };
     const proposal = await approve(
       await sendOk('PUT /collections/canary/rule?propose=true', rule, IF_MATCH_ANY),
     );
-    await report('steer-1');
+    await reportInventory('steer-1');
     await assertApprovalLapsed(proposal);
     // The second minion gets only rows that the approver has already seen.
     await approve(proposal);
-    await report('steer-2');
+    await reportInventory('steer-2');
     await assertApprovalLapsed(proposal);
   });
 

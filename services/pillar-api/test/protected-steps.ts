@@ -41,7 +41,7 @@ export async function checkProtectedChanges(context: ChangeTestContext): Promise
     const { items } = toPlainBody(await sendPlain(world.admin, 'GET', '/proposals?limit=1'));
     return (items as { id: string; state: string; approvals: unknown[] }[])[0];
   };
-  const passed = new Set<string>();
+  const exercisedModes = new Set<string>();
   const run = async (steps: ChangeStep[]) => {
     const scenario = await createScenario(context, guard);
     const assertNoLeaks = createSecretLeakCheck();
@@ -52,11 +52,11 @@ export async function checkProtectedChanges(context: ChangeTestContext): Promise
       const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
       assertNoLeaks(before, after, RIGHTS_BY_ROLE[step.role]);
-      const { removed, changed } = findTouchedMinions(before, after, scenario.guarded);
+      const { removed, changed } = findTouchedMinions(before, after, scenario.protectedCollection);
       before = after;
       if (changed.length + removed.length === 0) continue;
       if (changed.length === 0 && step.role === 'ofMinions') {
-        passed.add('trust');
+        exercisedModes.add('trust');
         continue;
       }
       const record = await readLatest();
@@ -67,7 +67,7 @@ export async function checkProtectedChanges(context: ChangeTestContext): Promise
         record?.id !== previousProposal?.id && (isApproved || isEmergency),
         `${[...changed, ...removed]} changed without review: ${JSON.stringify(step)}`,
       );
-      passed.add(step.way);
+      exercisedModes.add(step.way);
     }
   };
   await fc.assert(fc.asyncProperty(fc.array(arbitraryProtectedStep, { minLength: 12, maxLength: 12 }), run), {
@@ -75,5 +75,5 @@ export async function checkProtectedChanges(context: ChangeTestContext): Promise
     numRuns: 1 + getCaseCount(20, 3),
     endOnFailure: true,
   });
-  assert.deepEqual(passed, new Set(['approval', 'emergency', 'trust']));
+  assert.deepEqual(exercisedModes, new Set(['approval', 'emergency', 'trust']));
 }

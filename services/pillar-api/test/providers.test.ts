@@ -51,12 +51,12 @@ test('does not send a browser to an issuer that failed its health check and is s
   );
   const start = () => party.buildAuthorizationUrl(`${url}/console/`, 'state', 'challenge');
   await start();
-  issuer.answer = { status: 503 };
+  issuer.responseOverride = { status: 503 };
   isFailing = true;
-  issuer.asked.clear();
+  issuer.requestCounts.clear();
   const refusal = { code: 'unavailable', message: /returned status 503/u };
   await Promise.all([assert.rejects(start(), refusal), assert.rejects(start(), refusal)]);
-  assert.deepEqual([...issuer.asked.values()], [1]);
-  issuer.answer = undefined;
+  assert.deepEqual([...issuer.requestCounts.values()], [1]);
+  issuer.responseOverride = undefined;
   assert.match(await start(), /\/auth\?/u);
 });

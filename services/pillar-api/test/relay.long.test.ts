@@ -228,12 +228,12 @@ describe('the relay', () => {
 
   /** Changes EVENTS until the test ends, or until the returned function is called. */
   async function changeStream(change: object): Promise<() => Promise<unknown>> {
-    const witness = await bus.connectObserver();
-    const { config } = (await witness.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`)).json<{
+    const observer = await bus.connectObserver();
+    const { config } = (await observer.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`)).json<{
       config: object;
     }>();
     const update = async (next: object) => {
-      const reply = await witness.request(`$JS.API.STREAM.UPDATE.${EVENTS_STREAM}`, JSON.stringify(next));
+      const reply = await observer.request(`$JS.API.STREAM.UPDATE.${EVENTS_STREAM}`, JSON.stringify(next));
       assert.equal(reply.json<{ error?: unknown }>().error, undefined);
     };
     await update({ ...config, ...change });

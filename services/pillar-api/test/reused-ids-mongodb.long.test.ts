@@ -1,12 +1,12 @@
 import { after, describe } from 'node:test';
 import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { testReusedIds } from './reused-ids-suite.ts';
+import { defineReusedIdTests } from './reused-ids-suite.ts';
 
 describe('reusing the ID of a deleted collection, on MongoDB', { skip: await skipWithoutMongo() }, () => {
-  const owned = new AsyncDisposableStack();
-  testReusedIds(async () => {
-    const mongo = owned.use(await startTestMongo());
+  const resources = new AsyncDisposableStack();
+  defineReusedIdTests(async () => {
+    const mongo = resources.use(await startTestMongo());
     return buildStoreEnv(mongo, mongo.freshDatabase());
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 });

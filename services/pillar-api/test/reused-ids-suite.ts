@@ -14,7 +14,7 @@ import {
 } from './review-requests.ts';
 import { type ApiWorld, startApiWorld } from './support.ts';
 
-export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>): void {
+export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
   let admin: ApiUser;
   let db: ApiUser;

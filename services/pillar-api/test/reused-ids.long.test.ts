@@ -1,4 +1,4 @@
 import { describe } from 'node:test';
-import { testReusedIds } from './reused-ids-suite.ts';
+import { defineReusedIdTests } from './reused-ids-suite.ts';
 
-describe('reusing the ID of a deleted collection', () => testReusedIds());
+describe('reusing the ID of a deleted collection', () => defineReusedIdTests());

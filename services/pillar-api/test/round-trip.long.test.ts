@@ -220,7 +220,9 @@ async function revealAllSecrets(world: ApiWorld): Promise<Record<string, unknown
 async function assertRoundTrip(sourceWorld: ApiWorld, targetWorld: ApiWorld, format: Format): Promise<void> {
   const text = await exportEstate(sourceWorld, format);
   const counts = await importEstate(targetWorld, text, format);
-  const numbers = Object.fromEntries(Object.entries(counts).map(([kind, count]) => [kind, count.created]));
+  const createdCounts = Object.fromEntries(
+    Object.entries(counts).map(([kind, count]) => [kind, count.created]),
+  );
   const others = {
     collections: 2,
     masters: 2,
@@ -230,7 +232,7 @@ async function assertRoundTrip(sourceWorld: ApiWorld, targetWorld: ApiWorld, for
     tasks: 5,
     services: 2,
   };
-  assert.deepEqual(numbers, { ...others, pillars: TRICKY_STRINGS.length + 6 + 10 + 4 });
+  assert.deepEqual(createdCounts, { ...others, pillars: TRICKY_STRINGS.length + 6 + 10 + 4 });
   for (const exportFormat of ['yaml', 'json'] as const)
     assert.equal(
       await exportEstate(targetWorld, exportFormat),

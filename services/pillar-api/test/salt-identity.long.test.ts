@@ -39,10 +39,10 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   await using world = await startApiWorld();
   const { command } = await findPython();
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
-  const enrolment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));
+  const enrollment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));
   const identityFile = path.join(world.dir, 'salt-identity');
   const enrollmentFile = path.join(world.dir, 'salt-once');
-  await writeFile(enrollmentFile, `${enrolment.token}\n`, { mode: 0o600 });
+  await writeFile(enrollmentFile, `${enrollment.token}\n`, { mode: 0o600 });
   const options = { identity_file: identityFile, enrol_token_file: enrollmentFile, api_url: world.api.url };
   const runKeepIdentity = async (lateS = 0, ...lost: string[]) =>
     (
@@ -67,7 +67,7 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   assert.deepEqual(files.sort(), ['salt-identity', 'salt-identity.lock']);
   assert.equal((await stat(identityFile)).mode & 0o777, 0o600);
   const first = await fetchIdentity();
-  assert.deepEqual([first.sub, first.sid], ['master:salt-east', enrolment.id]);
+  assert.deepEqual([first.sub, first.sid], ['master:salt-east', enrollment.id]);
   assert.equal(await runKeepIdentity(), 'fresh');
   assert.equal(await runKeepIdentity(500), 'renewed');
   const second = await fetchIdentity();
@@ -75,17 +75,17 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   assert.notEqual(second.jti, first.jti);
 
   assert.equal(await runKeepIdentity(DAY_S), 'recovered');
-  assert.equal((await fetchIdentity()).sid, enrolment.id);
+  assert.equal((await fetchIdentity()).sid, enrollment.id);
 
   // A copy of the one-time token is useless to a host without the key.
-  await writeFile(enrollmentFile, `${enrolment.token}\n`, { mode: 0o600 });
+  await writeFile(enrollmentFile, `${enrollment.token}\n`, { mode: 0o600 });
   await rename(identityFile, `${identityFile}.aside`);
   assert.match(await runKeepIdentity(), /refused: .*401 \(unauthorized\)/u);
   await rename(`${identityFile}.aside`, identityFile);
   assert.equal(await runKeepIdentity(2 * DAY_S), 'recovered');
   await rm(enrollmentFile);
 
-  await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrolment.id}`);
+  await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrollment.id}`);
   for (const lateS of [2 * DAY_S + 500, 3 * DAY_S])
     assert.match(await runKeepIdentity(lateS), /refused: .*401 \(unauthorized\).*colonnade master enrol/u);
   const nextEnrollment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));

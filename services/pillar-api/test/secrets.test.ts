@@ -58,8 +58,8 @@ test('no plaintext secret, token or password is written anywhere', async () => {
   assert.ok(files.files >= 4, 'the store and the logs were not there');
   assert.deepEqual(files.leaks, []);
   // The first admin's token appears only in its own file.
-  const admins = await scanFolderForSecrets(world.dir, [world.adminToken]);
-  assert.deepEqual(admins.leaks, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
+  const adminTokenHits = await scanFolderForSecrets(world.dir, [world.adminToken]);
+  assert.deepEqual(adminTokenHits.leaks, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
   for (const stream of ['EVENTS', 'AUDIT']) {
     const messages = await readStream(world.bus, stream);
     assert.ok(messages.length > 0);

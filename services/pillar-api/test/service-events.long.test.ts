@@ -65,7 +65,7 @@ describe('outside services', () => {
     await (await dir)[Symbol.asyncDispose]();
   });
 
-  const clientWithToken = (token: string, url = world.api.url) => createApiClient(url, token);
+  const createClient = (token: string, url = world.api.url) => createApiClient(url, token);
   const register = async (id: string, types: object[]) => {
     const created = await sendPlain(world.admin, 'POST', '/services', { id, types });
     assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
@@ -75,14 +75,13 @@ describe('outside services', () => {
       id: string;
       token: string;
     };
-  const enroll = (enrollmentToken: string) =>
-    clientWithToken(enrollmentToken).send('POST', '/identity/enrol');
+  const enroll = (enrollmentToken: string) => createClient(enrollmentToken).send('POST', '/identity/enrol');
   const createIdentity = async (service = 'shop') => {
     const { id, token: enrollmentToken } = await createEnrollment(service);
     return { id, token: String(toPlainBody(await enroll(enrollmentToken)).token) };
   };
   const publish = (token: string, event: object, url = world.api.url) =>
-    sendPlain(clientWithToken(token, url), 'POST', '/events', event);
+    sendPlain(createClient(token, url), 'POST', '/events', event);
   const readPublished = async (subjectFilter = '>') => {
     const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: subjectFilter };
     const stored = await (await world.bus.connectAs('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
@@ -98,7 +97,7 @@ describe('outside services', () => {
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
     const deadLetters = await Array.fromAsync(inspector.readDeadLetters(EVENTS_DEAD_STREAM));
-    return deadLetters.filter(({ of }) => of === service).map(({ letter }) => letter);
+    return deadLetters.filter(({ source }) => source === service).map(({ letter }) => letter);
   };
   const decodePayload = ({ payload_b64 }: { payload_b64: string }) =>
     Buffer.from(payload_b64, 'base64').toString('utf8');
@@ -113,9 +112,9 @@ describe('outside services', () => {
     const claims = decodeJwt(String(winner.token));
     assert.deepEqual([claims.sub, claims.sid], ['service:shop', id]);
     assert.ok(Number(claims.exp) - Number(claims.iat) <= WORKLOAD_LIFETIME_S);
-    const renewed = await clientWithToken(String(winner.token)).send('POST', '/identity/renew');
+    const renewed = await createClient(String(winner.token)).send('POST', '/identity/renew');
     assert.equal(
-      toPlainBody(await clientWithToken(String(toPlainBody(renewed).token)).send('GET', '/identity')).sub,
+      toPlainBody(await createClient(String(toPlainBody(renewed).token)).send('GET', '/identity')).sub,
       'service:shop',
     );
     const serviceView = toPlainBody(await world.admin.send('GET', '/services/shop'));
@@ -276,13 +275,13 @@ describe('outside services', () => {
     ]);
     for (const { method, path: url, permission } of OPERATIONS) {
       if (permission === 'anonymous') continue;
-      const response = await clientWithToken(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
+      const response = await createClient(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
       const name = `${method} ${url}`;
       if (serviceRoutes.has(name))
         assert.ok([200, 201, 400, 404].includes(response.status), `${name}: ${response.status}`);
       else assert.equal(response.status, 403, name);
     }
-    const renew = (body: object) => sendPlain(clientWithToken(token), 'POST', '/identity/renew', body);
+    const renew = (body: object) => sendPlain(createClient(token), 'POST', '/identity/renew', body);
     assertProblem(await renew({ minion: 'web-1' }), 403, 'forbidden');
     const foreign = String(toPlainBody(await renew({ audience: 'kubernetes' })).token);
     assertProblem(await publish(foreign, { id: 'f', type: 'order.paid' }), 401, 'unauthorized');
@@ -306,7 +305,7 @@ describe('outside services', () => {
       ['GET', '/identity'],
       ['POST', '/identity/renew'],
     ] as const)
-      assertProblem(await clientWithToken(lostIdentity.token).send(method, url), 401, 'unauthorized');
+      assertProblem(await createClient(lostIdentity.token).send(method, url), 401, 'unauthorized');
     assertProblem(await enroll(pendingEnrollment.token), 401, 'unauthorized');
     assert.equal((await publish(keptIdentity.token, buildSoldEvent('1'))).status, 201);
     const fetchEtag = async () => requireEtag(await world.admin.send('GET', '/services/kiosk'));
@@ -325,7 +324,7 @@ describe('outside services', () => {
     assert.equal(deleted.status, 204);
     assertProblem(await publish(keptIdentity.token, buildSoldEvent('3')), 401, 'unauthorized');
     assertProblem(
-      await clientWithToken(keptIdentity.token).send('POST', '/identity/renew'),
+      await createClient(keptIdentity.token).send('POST', '/identity/renew'),
       401,
       'unauthorized',
     );
@@ -382,7 +381,7 @@ describe('outside services', () => {
     const shop = (await createIdentity()).token;
     const mill = (await createIdentity('mill')).token;
     const before = (await readDeadLetters('shop')).length;
-    const records = (await readAuditRecords(world.bus)).length;
+    const recordCount = (await readAuditRecords(world.bus)).length;
     const statuses: number[] = [];
     for (let i = 0; i < 5; i += 1) {
       const response = await publish(shop, { id: `r${i}`, type: 'flour' }, url);
@@ -392,9 +391,9 @@ describe('outside services', () => {
     assert.deepEqual(statuses, [403, 403, 403, 429, 429]);
     assert.equal((await readDeadLetters('shop')).length, before + 3);
     // Each admitted request has two records.
-    assert.equal((await readAuditRecords(world.bus)).length, records + 6);
+    assert.equal((await readAuditRecords(world.bus)).length, recordCount + 6);
     assert.equal((await publish(mill, { id: 'r', type: 'flour' }, url)).status, 201);
-    assert.equal((await clientWithToken(shop, url).send('GET', '/identity')).status, 200);
+    assert.equal((await createClient(shop, url).send('GET', '/identity')).status, 200);
     const limits = toPlainBody(await createApiClient(url, world.adminToken).send('GET', '/limits'));
     assert.equal((limits.rates as Record<string, number>).events_per_minute, 3);
   });

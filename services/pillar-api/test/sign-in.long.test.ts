@@ -71,8 +71,8 @@ const world = resources.use(
 const apiBus = await world.bus.connectAs('pillar-api');
 
 type Token = { id: string; token: string; sub: string; created_at: string; expires_at: string };
-const clientWithToken = (token: string) => createApiClient(world.api.url, token);
-const post = (url: string, body: object, token = '') => sendPlain(clientWithToken(token), 'POST', url, body);
+const createClient = (token: string) => createApiClient(world.api.url, token);
+const post = (url: string, body: object, token = '') => sendPlain(createClient(token), 'POST', url, body);
 const expectCreated = (response: ApiClientResponse) => {
   assert.equal(response.status, 201, JSON.stringify(toPlainBody(response)));
   return toPlainBody(response) as Token;
@@ -93,7 +93,7 @@ const signInPerson = async (name: string, group: string) =>
   expectCreated(await redeem(await signIdToken(name, [group])));
 const signInJob = async (rule: string, claims: JWTPayload) =>
   post('/sign-in', { ci: rule, token: await platform.sign({ sub: 'pipeline', ...claims }) });
-const fetchStatus = async (token: string) => (await clientWithToken(token).send('GET', '/whoami')).status;
+const fetchStatus = async (token: string) => (await createClient(token).send('GET', '/whoami')).status;
 const getLifetimeS = ({ created_at, expires_at }: Token) =>
   (Date.parse(expires_at) - Date.parse(created_at)) / 1000;
 const createSecret = async (name: string) =>
@@ -102,10 +102,9 @@ const createSecret = async (name: string) =>
   ).pid;
 const APP_SECRET = await createSecret('app_key');
 const DB_SECRET = await createSecret('db_key');
-const reveal = (token: string, pid = DB_SECRET) =>
-  clientWithToken(token).send('POST', `/pillars/${pid}/reveal`);
-const newKey = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
-const createTokenGranter = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
+const reveal = (token: string, pid = DB_SECRET) => createClient(token).send('POST', `/pillars/${pid}/reveal`);
+const createKeyFields = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
+const createSigner = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
   createGrantSigner({ token, tokenId: id, sub });
 
 describe('a person', () => {
@@ -113,7 +112,7 @@ describe('a person', () => {
     const ann = await signInPerson('ann@example.com', 'app');
     assert.deepEqual([ann.sub, getLifetimeS(ann)], ['ann@example.com', 8 * 3600]);
     const identity = { kind: 'person', issuer: issuer.url, subject: 'id-of-ann@example.com' };
-    assert.deepEqual(toPlainBody(await clientWithToken(ann.token).send('GET', '/whoami')).identity, identity);
+    assert.deepEqual(toPlainBody(await createClient(ann.token).send('GET', '/whoami')).identity, identity);
     const revealed = await reveal(ann.token, APP_SECRET);
     assert.equal(toPlainBody(revealed).value, 'hidden');
     assertProblem(await reveal(ann.token), 403, 'forbidden');
@@ -171,7 +170,11 @@ describe('a person', () => {
     const aud = ['colonnade', 'project'];
     expectCreated(await redeem(await signIdToken('fay', ['staff'], { aud, azp: 'colonnade' })));
     const proof = await signIdToken('fay', ['staff'], { aud, azp: 'project' });
-    const pendingReply = apiBus.request(kmsSignIn, { proof, rule: null, ...newKey() }, startCall(5000));
+    const pendingReply = apiBus.request(
+      kmsSignIn,
+      { proof, rule: null, ...createKeyFields() },
+      startCall(5000),
+    );
     await assert.rejects(pendingReply, /other audiences/u);
   });
 
@@ -181,7 +184,7 @@ describe('a person', () => {
       issuer.userInfo = userInfo;
       return await redeem(await signIdToken('gil', ['staff'], claims));
     };
-    assert.equal(issuer.asked.get('/userinfo'), undefined, 'complete ID tokens needed no request');
+    assert.equal(issuer.requestCounts.get('/userinfo'), undefined, 'complete ID tokens needed no request');
     const admin = expectCreated(await signInWithUserInfo(gilInfo, { groups: undefined }));
     assert.equal(toPlainBody(await reveal(admin.token)).value, 'hidden');
     const viewer = toPlainBody(
@@ -209,7 +212,7 @@ describe('a person', () => {
     }
     issuer.userInfo = { ...gilInfo, sub: 'id-of-boss' };
     const proof = await signIdToken('gil', [], { groups: undefined });
-    const message = { proof, rule: null, ...newKey(), access_token: 'of-boss' };
+    const message = { proof, rule: null, ...createKeyFields(), access_token: 'of-boss' };
     await assert.rejects(apiBus.request(kmsSignIn, message, startCall(5000)), /differs/u);
   });
 
@@ -238,17 +241,14 @@ describe('a person', () => {
       assertProblem(await redeem(idToken, redirect), 422, 'unprocessable', 'callback_url');
       const query = new URLSearchParams({ redirect_uri: redirect, state: 's', code_challenge: NONCE });
       assertProblem(
-        await clientWithToken('').send('GET', `/sign-in?${query}`),
+        await createClient('').send('GET', `/sign-in?${query}`),
         422,
         'unprocessable',
         'redirect_uri',
       );
     }
     assertProblem(await post('/sign-in/device', { code_challenge: NONCE }), 409, 'conflict');
-    assert.deepEqual(toPlainBody(await clientWithToken('').send('GET', '/sign-in')).methods, [
-      'browser',
-      'ci',
-    ]);
+    assert.deepEqual(toPlainBody(await createClient('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
   });
 
   test('can sign out without any permission, and the ID token never works again', async () => {
@@ -256,11 +256,11 @@ describe('a person', () => {
     const bob = expectCreated(await redeem(idToken));
     assert.match(String(toPlainBody(await redeem(idToken)).detail), /used already/u);
     const other = await signInPerson('bob', 'staff');
-    const foreignSignOut = await createTokenGranter(bob)(kmsDeleteReader, { token_id: other.id });
+    const foreignSignOut = await createSigner(bob)(kmsDeleteReader, { token_id: other.id });
     await assert.rejects(apiBus.request(kmsDeleteReader, foreignSignOut, startCall(5000)), {
       code: 'forbidden',
     });
-    assert.equal((await clientWithToken(bob.token).send('DELETE', '/sign-in')).status, 204);
+    assert.equal((await createClient(bob.token).send('DELETE', '/sign-in')).status, 204);
     assert.deepEqual([await fetchStatus(bob.token), await fetchStatus(other.token)], [401, 200]);
     await using store = await openSqliteStore({ path: world.storePath });
     await sweepSignIns(store, { trustedNowMs: Date.now });
@@ -277,7 +277,7 @@ describe('a person', () => {
       await Promise.all([first, second, other].map(({ token }) => fetchStatus(token))),
       [401, 401, 200],
     );
-    const lateRequest = await createTokenGranter(second)(kmsDeleteReader, { token_id: other.id });
+    const lateRequest = await createSigner(second)(kmsDeleteReader, { token_id: other.id });
     await assert.rejects(apiBus.request(kmsDeleteReader, lateRequest, startCall(5000)), {
       code: 'unauthorized',
     });
@@ -286,7 +286,7 @@ describe('a person', () => {
   test('cannot delete the last admin API token, and is recorded as the creator of every token derived from theirs', async () => {
     const admin = await signInPerson('ed', 'admins');
     assertProblem(
-      await clientWithToken(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
+      await createClient(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
       409,
       'conflict',
     );
@@ -294,12 +294,12 @@ describe('a person', () => {
     const grandchild = expectCreated(
       await post('/tokens', { sub: 'token/next', roles: ['viewer'] }, child.token),
     );
-    const { identity, made_by } = toPlainBody(await clientWithToken(grandchild.token).send('GET', '/whoami'));
+    const { identity, made_by } = toPlainBody(await createClient(grandchild.token).send('GET', '/whoami'));
     assert.deepEqual(
       [identity, made_by],
       [undefined, { kind: 'person', issuer: issuer.url, subject: 'id-of-ed' }],
     );
-    assert.equal((await clientWithToken(admin.token).send('DELETE', `/tokens/${child.id}`)).status, 204);
+    assert.equal((await createClient(admin.token).send('DELETE', `/tokens/${child.id}`)).status, 204);
   });
 });
 
@@ -326,7 +326,7 @@ describe('a job', () => {
   });
 
   test('without a role can only call whoami and sign out', async () => {
-    const client = clientWithToken(expectCreated(await signInJob('github', GITHUB)).token);
+    const client = createClient(expectCreated(await signInJob('github', GITHUB)).token);
     const { identity, permissions } = toPlainBody(await client.send('GET', '/whoami'));
     assert.deepEqual(
       [identity, permissions],
@@ -343,13 +343,13 @@ test('both services enforce the prefix and maximum lifetime of new API tokens', 
   assert.equal(getLifetimeS(expectCreated(await create({}))), 90 * 86_400);
   assertProblem(await create({ expires_in_s: 90 * 86_400 + 1 }), 422, 'unprocessable', 'expires_in_s');
   assertProblem(await create({ sub: 'ann@example.com' }), 422, 'unprocessable', 'sub');
-  const granted = createTokenGranter({
+  const signGrant = createSigner({
     token: world.adminToken,
     id: world.adminToken.split('_')[1] ?? '',
     sub: BOOTSTRAP_SUB,
   });
   const reader = {
-    ...newKey(),
+    ...createKeyFields(),
     sub: 'token/bot',
     rights: ['reveal' as const],
     expires_at_ms: Date.now() + 60_000,
@@ -359,7 +359,7 @@ test('both services enforce the prefix and maximum lifetime of new API tokens', 
     { expires_at_ms: null },
     { expires_at_ms: Date.now() + 91 * 86_400_000 },
   ]) {
-    const request = await granted(kmsPutReader, { ...reader, ...change });
+    const request = await signGrant(kmsPutReader, { ...reader, ...change });
     await assert.rejects(apiBus.request(kmsPutReader, request, startCall(5000)), { code: 'unprocessable' });
   }
 });
@@ -381,7 +381,7 @@ test('pillar-api cannot register a sign-in with only its nkey', async () => {
     { proof: await platform.sign({ sub: 'pipeline', ...GITHUB }), rule: 'gitlab' },
   ];
   for (const proof of proofs)
-    await assert.rejects(apiBus.request(kmsSignIn, { ...proof, ...newKey() }, startCall(5000)), {
+    await assert.rejects(apiBus.request(kmsSignIn, { ...proof, ...createKeyFields() }, startCall(5000)), {
       code: 'unauthorized',
     });
   assert.deepEqual(await list(), before);
@@ -411,7 +411,7 @@ describe("the console's cookie", () => {
     const prolong = async () =>
       apiBus.request(
         kmsTradeToken,
-        await createTokenGranter(traded)(kmsTradeToken, newKey()),
+        await createSigner(traded)(kmsTradeToken, createKeyFields()),
         startCall(5000),
       );
     await assert.rejects(prolong(), { code: 'forbidden' });
@@ -467,12 +467,12 @@ test('a forged response from crypto-kms grants no role', async () => {
   assertProblem(await redeem(await signIdToken('eve', ['guests'])), 403, 'forbidden');
   assertProblem(await signInJob('gitlab', GITHUB), 401, 'unauthorized');
   const eve = await signInPerson('eve', 'staff');
-  assert.deepEqual(toPlainBody(await clientWithToken(eve.token).send('GET', '/whoami')).roles, ['viewer']);
+  assert.deepEqual(toPlainBody(await createClient(eve.token).send('GET', '/whoami')).roles, ['viewer']);
 });
 
 test('sign-in requests are rate-limited per address', async () => {
   const responses = await Promise.all(
-    Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => clientWithToken('').send('GET', '/sign-in')),
+    Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => createClient('').send('GET', '/sign-in')),
   );
   assert.ok(responses.some(({ status }) => status === 429));
 });

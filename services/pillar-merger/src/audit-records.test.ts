@@ -14,10 +14,10 @@ const buildRefusal = (master = 'm1'): MergeRefusal => ({
 /** Collects audit records, and fails while `away` is set. */
 function createRecorder() {
   const records: (AuditRequest & AuditOutcome)[] = [];
-  const state = { away: false };
+  const state = { isDown: false };
   const begin = (request: AuditRequest) => {
     const complete = async (outcome: AuditOutcome) => {
-      if (state.away) throw new Error('away');
+      if (state.isDown) throw new Error('away');
       records.push({ ...request, ...outcome });
     };
     const completeBatched = complete;
@@ -66,7 +66,7 @@ test('a failure to record a refusal throws, and loses no counts', async () => {
     perSecond: 0,
     onError: (error) => errors.push(error),
   });
-  state.away = true;
+  state.isDown = true;
   await assert.rejects(refusals.record(buildRefusal()), /away/u);
   await assert.rejects(refusals.record(buildRefusal()), /away/u);
   await refusals.record(buildRefusal());

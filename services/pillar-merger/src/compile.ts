@@ -9,7 +9,7 @@ import {
   splitKeyOrder,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { EstateView } from '@colonnade/merge';
+import type { EstateLookup } from '@colonnade/merge';
 import {
   buildMinionFacts,
   createOutlineResolver,
@@ -53,7 +53,7 @@ export async function compilePillars(
   { estate, policy }: Deps,
   call: CallContext,
 ): Promise<CompileResponse> {
-  const compute = (view: EstateView) => {
+  const compute = (view: EstateLookup) => {
     const items: CompileItem[] = [];
     let totalBytes = 0;
     let largestBytes = 0;
@@ -74,7 +74,7 @@ export async function compilePillars(
 }
 
 function compileMinion(
-  view: EstateView,
+  view: EstateLookup,
   { master, minion_id: minionId }: CompileRequest['minions'][number],
   policy: PillarenvPolicy,
 ): SizedItem {
@@ -106,17 +106,19 @@ const ERROR_BYTES = 256;
 function buildSizedItem(
   { merged, collections }: { merged: MergedRecords; collections: string[] },
   context: MinionContext,
-  isServed: boolean,
+  servesGeneration: boolean,
 ): SizedItem {
   let bytes = ERROR_BYTES;
   const keys = toLayeredKeys(merged);
   const compiled = buildCompiledPillar(merged, keys, context);
   // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
-  if (isServed || collections.length > 0) compiled.pillar[COLLECTIONS_KEY] = collections;
-  const result = isServed ? { ...compiled, sources: buildSecretSources(merged, context.grains) } : compiled;
+  if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_KEY] = collections;
+  const result = servesGeneration
+    ? { ...compiled, sources: buildSecretSources(merged, context.grains) }
+    : compiled;
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
-  if (isServed || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))
+  if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))
     bytes += Buffer.byteLength(stringifyCanonical(result));
   else {
     bytes += Buffer.byteLength(JSON.stringify(collections));

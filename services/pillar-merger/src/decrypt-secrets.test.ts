@@ -42,15 +42,15 @@ function createKms(
   ) => Awaited<ReturnType<RequestDecryption>>['items'] = (items) => items,
 ) {
   const batches: string[][] = [];
-  const ask: RequestDecryption = async ({ items }) => {
+  const requestDecryption: RequestDecryption = async ({ items }) => {
     batches.push(items.map(({ context }) => `${context.pillarenv}/${context.name}`));
     return { items: transform(items.map(({ context }) => ({ ok: true, result: `opened ${context.name}` }))) };
   };
-  return { ask, asked: batches };
+  return { requestDecryption, batches };
 }
 
 test('overridden secrets are not decrypted', async () => {
-  const { ask, asked: batches } = createKms();
+  const { requestDecryption, batches } = createKms();
   const secrets = listMergedSecrets(
     buildPillar('a', 's1', 'x'),
     buildPillar('b', 's1', 'x'),
@@ -59,7 +59,7 @@ test('overridden secrets are not decrypted', async () => {
     buildPillar('b', 's2'),
     buildPillar('c', 's2', 'z'),
   );
-  const decrypted = await decryptSecrets(secrets, requester, ask, call());
+  const decrypted = await decryptSecrets(secrets, requester, requestDecryption, call());
   assert.deepEqual(batches, [['s2/a', 's2/c']]);
   assert.deepEqual(
     [...decrypted].map(([{ pid }, value]) => [pid, value]),
@@ -71,21 +71,22 @@ test('overridden secrets are not decrypted', async () => {
 });
 
 test('the KMS is not called if there are no secrets', async () => {
-  const { ask, asked: batches } = createKms();
+  const { requestDecryption, batches } = createKms();
   assert.equal(
-    (await decryptSecrets(listMergedSecrets(buildPillar('a', 's1')), requester, ask, call())).size,
+    (await decryptSecrets(listMergedSecrets(buildPillar('a', 's1')), requester, requestDecryption, call()))
+      .size,
     0,
   );
   assert.deepEqual(batches, []);
 });
 
 test('batches stay within both KMS limits, and keep every item in order', async () => {
-  const { ask, asked: batches } = createKms();
+  const { requestDecryption, batches } = createKms();
   const manySecrets = Array.from({ length: LIMITS.kmsBatchItems + 3 }, (_, i) =>
     buildPillar(`k${i}`, 's', 'x'),
   );
   assert.equal(
-    (await decryptSecrets(listMergedSecrets(...manySecrets), requester, ask, call())).size,
+    (await decryptSecrets(listMergedSecrets(...manySecrets), requester, requestDecryption, call())).size,
     manySecrets.length,
   );
   assert.deepEqual(
@@ -95,7 +96,10 @@ test('batches stay within both KMS limits, and keep every item in order', async 
   batches.length = 0;
   const ciphertext = 'A'.repeat(340_000);
   const largeSecrets = Array.from({ length: 20 }, (_, i) => buildPillar(`k${i}`, 's', ciphertext));
-  assert.equal((await decryptSecrets(listMergedSecrets(...largeSecrets), requester, ask, call())).size, 20);
+  assert.equal(
+    (await decryptSecrets(listMergedSecrets(...largeSecrets), requester, requestDecryption, call())).size,
+    20,
+  );
   assert.deepEqual(
     batches.flat(),
     largeSecrets.map(({ pid }) => pid),
@@ -112,7 +116,7 @@ const getErrorCode = async (work: Promise<unknown>): Promise<ErrorCode | undefin
 test('a failed item, a short response or an unencrypted secret fails the whole merge', async () => {
   const secrets = listMergedSecrets(buildPillar('a', 's', 'x'), buildPillar('b', 's', 'y'));
   const createFailingKms = (code: ErrorCode) =>
-    createKms(([first]) => [first as never, { ok: false, error: { code, message: 'no' } }]).ask;
+    createKms(([first]) => [first as never, { ok: false, error: { code, message: 'no' } }]).requestDecryption;
   assert.equal(
     await getErrorCode(decryptSecrets(secrets, requester, createFailingKms('decrypt_failed'), call())),
     'kms_refused',
@@ -125,11 +129,11 @@ test('a failed item, a short response or an unencrypted secret fails the whole m
     await getErrorCode(decryptSecrets(secrets, requester, createFailingKms('unavailable'), call())),
     'kms_unavailable',
   );
-  const short = createKms(([first]) => [first as never]).ask;
+  const short = createKms(([first]) => [first as never]).requestDecryption;
   assert.equal(await getErrorCode(decryptSecrets(secrets, requester, short, call())), 'kms_refused');
   const notSealed = listMergedSecrets(buildPillar('a', 's', undefined, true));
   assert.equal(
-    await getErrorCode(decryptSecrets(notSealed, requester, createKms().ask, call())),
+    await getErrorCode(decryptSecrets(notSealed, requester, createKms().requestDecryption, call())),
     'kms_refused',
   );
 });

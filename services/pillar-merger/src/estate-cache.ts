@@ -24,7 +24,7 @@ type EstateCacheOptions = {
   readTimeoutMs: number;
   /** Called whenever a master may have been added, changed or removed. */
   onMastersChanged?: () => void;
-  onRead?: (facts: { keys: number; durationMs: number; cleared: boolean }) => void;
+  onRead?: (stats: { keys: number; durationMs: number; cleared: boolean }) => void;
 };
 
 export type EstateCache = {
@@ -65,9 +65,10 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
         await withSpan('store read', { kind: 'client' }, () =>
           withTimeout(queue.join(lastAttempt.used.keys(), force), remainingMs(call), createStoreTimeoutError),
         );
-        if (lastAttempt.missing || !isAttemptCurrent(lastAttempt, pieceCache.get))
+        if (lastAttempt.hasMissingPieces || !isAttemptCurrent(lastAttempt, pieceCache.get))
           lastAttempt = attemptCompute(pieceCache.get, compute);
-        if (!lastAttempt.missing) return { clock: pieceCache.clock(), result: lastAttempt.outcome() };
+        if (!lastAttempt.hasMissingPieces)
+          return { clock: pieceCache.clock(), result: lastAttempt.outcome() };
       }
       throw new ColonnadeError('unavailable', 'the estate is changing faster than it can be read');
     },

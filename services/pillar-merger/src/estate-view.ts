@@ -16,14 +16,14 @@ import {
 import {
   type CollectionTree,
   createCollectionTree,
-  type EstateView,
+  type EstateLookup,
   type MergedRecords,
 } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
 export type EstatePieceKey = ChangeKey | `inventory:${string}` | `digest:${string}`;
 
-export type CachedView = EstateView & {
+export type CachedView = EstateLookup & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
 };
@@ -40,7 +40,7 @@ export type EstatePiece =
 /** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
 export type ComputeAttempt<T> = {
   used: ReadonlyMap<EstatePieceKey, EstatePiece | undefined>;
-  missing: boolean;
+  hasMissingPieces: boolean;
   /** Returns the result, or throws what the computation threw. */
   outcome: () => T;
 };
@@ -88,15 +88,15 @@ export function attemptCompute<T>(
   compute: (view: CachedView) => T,
 ): ComputeAttempt<T> {
   const used = new Map<EstatePieceKey, EstatePiece | undefined>();
-  let missing = false;
+  let hasMissingPieces = false;
   const getPiece = (key: EstatePieceKey): EstatePiece | undefined => {
     const piece = used.get(key) ?? lookup(key);
     used.set(key, piece);
-    missing ||= piece === undefined;
+    hasMissingPieces ||= piece === undefined;
     return piece;
   };
   const outcome = captureOutcome(() => compute(createCachedView(getPiece)));
-  return { used, missing, outcome };
+  return { used, hasMissingPieces, outcome };
 }
 
 function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undefined): CachedView {

@@ -13,7 +13,7 @@ import {
   type UnsavedChange,
 } from '@colonnade/contracts';
 import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import type { EstateView } from '@colonnade/merge';
+import type { EstateLookup } from '@colonnade/merge';
 import {
   createCollectionTree,
   type MergedKey,
@@ -110,7 +110,7 @@ function explainKey(
 }
 
 /** @throws ColonnadeError `bad_request` */
-function requireCollections(view: EstateView, collections: readonly string[]): void {
+function requireCollections(view: EstateLookup, collections: readonly string[]): void {
   if (collections.every((id) => view.tree().get(id) !== undefined)) return;
   throw new ColonnadeError(
     'bad_request',
@@ -143,9 +143,9 @@ type UnsavedRecord = PillarRecord & { change: number };
  * changed
  */
 function createOverlayView(
-  view: EstateView,
+  view: EstateLookup,
   { changes = [], collections, past }: HypotheticalState,
-): EstateView {
+): EstateLookup {
   const scope = past === undefined ? view.scope : createPastScopeReader(past);
   const byScope = Map.groupBy(changes.entries(), ([, { pillarenv }]) => pillarenv);
   return {
@@ -157,9 +157,9 @@ function createOverlayView(
 
 /** Returns a view with the minion's former memberships, collection tree and environments. */
 function createPastView(
-  view: EstateView,
+  view: EstateLookup,
   { collections, by_rule: byRule, tree, envs }: PastMemberships,
-): EstateView {
+): EstateLookup {
   const pastTree = createCollectionTree(
     tree.map(({ id, parent_id: parentId, owner }) => ({ id, name: id, parentId, owner, tick: 0 })),
   );
@@ -182,7 +182,7 @@ function isUnsaved(record: PillarRecord): record is UnsavedRecord {
 /** Placeholder authors and timestamps, which don't affect a merge. */
 const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-function createPastScopeReader(past: readonly PastScope[]): EstateView['scope'] {
+function createPastScopeReader(past: readonly PastScope[]): EstateLookup['scope'] {
   const scopes = new Map(past.map(({ pillarenv, pillars }) => [pillarenv, pillars]));
   return (pillarenv) => {
     const pillars = scopes.get(pillarenv);

@@ -62,7 +62,7 @@ function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
     () => (isAnswered = true),
     () => (isAnswered = true),
   );
-  return { opened, stored, begun: started, answer, isAnswered: () => isAnswered };
+  return { opened, stored, started, answer, isAnswered: () => isAnswered };
 }
 
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
@@ -95,8 +95,8 @@ test('a stale inventory is refused before anything is decrypted, but a revoked t
 describe('the audit record of a merge', () => {
   test('is stored while the KMS decrypts, and describes the response', async () => {
     const merge = startMerge();
-    await merge.begun.kms.promise;
-    assert.deepEqual(await merge.begun.record.promise, { clock: 7, secrets: 1 });
+    await merge.started.kms.promise;
+    assert.deepEqual(await merge.started.record.promise, { clock: 7, secrets: 1 });
     merge.stored.resolve();
     merge.opened.resolve();
     assert.deepEqual({ ...((await merge.answer).pillar as object) }, { password: 'opened' });

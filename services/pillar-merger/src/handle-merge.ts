@@ -6,7 +6,7 @@ import {
   type estateRegisterMinion,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { EstateView } from '@colonnade/merge';
+import type { EstateLookup } from '@colonnade/merge';
 import {
   buildMinionFacts,
   buildPillar,
@@ -167,10 +167,10 @@ function requireInventory(
 
 /** Returns a view in which an unregistered minion appears as a member of the given collections. */
 function withAssumedMinion(
-  view: EstateView,
+  view: EstateLookup,
   { master, minionId }: MergeRequest,
   assumedCollections: readonly string[] | undefined,
-): EstateView {
+): EstateLookup {
   if (assumedCollections === undefined) return view;
   return {
     ...view,

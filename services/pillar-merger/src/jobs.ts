@@ -5,7 +5,7 @@ import { toColonnadeError } from '@colonnade/contracts';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { RefusalRecorder } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
-import type { MemberWatch } from './bridge/members.ts';
+import type { RedisMemberWatch } from './bridge/members.ts';
 import { claimAbandoned, removeDeadConsumers, renewClaims, repairStreams } from './bridge/recovery.ts';
 import type { RedisRefusalWatch } from './bridge/redis-refusals.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
@@ -15,7 +15,7 @@ import type { Telemetry } from './telemetry.ts';
 
 type Deps = {
   bridge: Bridge;
-  members: MemberWatch;
+  members: RedisMemberWatch;
   redisRefusals: RedisRefusalWatch;
   estate: EstateCache;
   masters: MasterWatch;

@@ -19,7 +19,7 @@ export type MergeHandler = {
  */
 export const TIMEOUT_MARGIN_MS = 20;
 
-export function mergeTimeoutError(): ColonnadeError {
+export function createMergeTimeoutError(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the pillar was not ready in time');
 }
 

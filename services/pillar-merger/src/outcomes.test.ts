@@ -24,26 +24,26 @@ function start() {
     outcomes.record({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...overrides });
   const takeSent = () =>
     sent.splice(0).map((outcome) => `${outcome.id} ${'fault' in outcome ? outcome.fault : outcome.clock}`);
-  return { world, outcomes, note: record, take: takeSent, masters };
+  return { world, outcomes, record, takeSent, masters };
 }
 
 test("each minion's newest outcome is sent once, with the kind of its failure", async () => {
-  const { outcomes, note, take, masters } = start();
+  const { outcomes, record, takeSent, masters } = start();
   const fail = (id: string, error: ColonnadeError) =>
-    note(id, { code: 'internal', error, answer: undefined });
+    record(id, { code: 'internal', error, answer: undefined });
   fail('fixed', new ColonnadeError('value_invalid', ''));
-  note('fixed');
+  record('fixed');
   fail('reference', new ColonnadeError('value_invalid', ''));
   fail('secret', toKmsError(new ColonnadeError('decrypt_failed', '')));
   fail('large', new ColonnadeError('too_large', ''));
   fail('outage', toKmsError(new ColonnadeError('unavailable', '')));
   fail('denied', new ColonnadeError('forbidden', ''));
-  note('late', { code: 'late' });
-  note('lost', { code: 'lost', error: new ColonnadeError('redis_unavailable', '') });
-  note('task', { master: 'm2', pillarenv: 'task:a,task:b' });
+  record('late', { code: 'late' });
+  record('lost', { code: 'lost', error: new ColonnadeError('redis_unavailable', '') });
+  record('task', { master: 'm2', pillarenv: 'task:a,task:b' });
   await outcomes.sendIfDue();
   await outcomes.sendIfDue();
-  assert.deepEqual(take(), [
+  assert.deepEqual(takeSent(), [
     'denied refusal',
     'fixed 7',
     'large data',
@@ -57,24 +57,24 @@ test("each minion's newest outcome is sent once, with the kind of its failure", 
 });
 
 test('outcomes wait for pillar-api, and one that is replaced while it is sent is not forgotten', async () => {
-  const { world, outcomes, note, take } = start();
-  note('web');
+  const { world, outcomes, record, takeSent } = start();
+  record('web');
   Object.assign(world, { isDown: true, nowMs: 9000 });
   await assert.rejects(outcomes.sendIfDue(), { code: 'unavailable' });
   assert.deepEqual(world.waiting.splice(0), [1]);
-  Object.assign(world, { isDown: false, whileSending: () => note('web', { answer: { clock: 8 } }) });
+  Object.assign(world, { isDown: false, whileSending: () => record('web', { answer: { clock: 8 } }) });
   await outcomes.sendIfDue();
   assert.deepEqual(world.waiting, [0, 1], 'the queue has moved, although it is as long as before');
   await outcomes.sendIfDue();
-  assert.deepEqual(take(), ['web 7', 'web 8']);
+  assert.deepEqual(takeSent(), ['web 7', 'web 8']);
 });
 
 test('a busy merger postpones its report, but not for long', async () => {
-  const { world, outcomes, note, take } = start();
+  const { world, outcomes, record, takeSent } = start();
   const runBusyRound = async () => {
-    for (let i = 0; i < 2000; i++) note(`web-${i}`);
+    for (let i = 0; i < 2000; i++) record(`web-${i}`);
     await outcomes.sendIfDue();
-    return take().length;
+    return takeSent().length;
   };
   assert.equal(await runBusyRound(), 0);
   world.nowMs += 30_000;
@@ -82,10 +82,10 @@ test('a busy merger postpones its report, but not for long', async () => {
 });
 
 test('refused IDs take little room, and outcomes beyond the limit are counted as dropped', async () => {
-  const { world, outcomes, note, take } = start();
-  for (let i = 0; i < 100_000; i++) note(`stranger-${i}`, { code: 'unknown_minion', answer: undefined });
-  for (let i = 0; i < LIMITS.unsentOutcomes + 3; i++) note(`web-${i}`);
-  note('web-0');
+  const { world, outcomes, record, takeSent } = start();
+  for (let i = 0; i < 100_000; i++) record(`stranger-${i}`, { code: 'unknown_minion', answer: undefined });
+  for (let i = 0; i < LIMITS.unsentOutcomes + 3; i++) record(`web-${i}`);
+  record('web-0');
   await outcomes.sendIfDue();
-  assert.deepEqual([take().length, world.dropped], [LIMITS.unsentOutcomes, 3 + LIMITS.refusedNames]);
+  assert.deepEqual([takeSent().length, world.dropped], [LIMITS.unsentOutcomes, 3 + LIMITS.refusedNames]);
 });

@@ -1,5 +1,5 @@
 import {
-  type EstateView,
+  type EstateLookup,
   getInventoryGrains,
   listGrainPaths,
   listPillarGrainPaths,
@@ -15,7 +15,7 @@ import type { ValueObject } from '@colonnade/value';
  * inventory.
  */
 export function readGrains(
-  view: Pick<EstateView, 'inventory'>,
+  view: Pick<EstateLookup, 'inventory'>,
   { master, minionId }: { master: string; minionId: string },
   merged: MergedRecords,
 ): ValueObject | undefined {

@@ -12,7 +12,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { EstateView } from '@colonnade/merge';
+import type { EstateLookup } from '@colonnade/merge';
 import {
   type LayeredKey,
   type MergedRecords,
@@ -39,7 +39,7 @@ export type FetchAcceptedPillar = (
  * @throws ColonnadeError `forbidden` if the scopes would produce a pillar that no hook has seen
  */
 export function shouldServeGeneration(
-  view: EstateView,
+  view: EstateLookup,
   { master, minionId }: Minion,
   scopes: readonly string[],
 ): boolean {

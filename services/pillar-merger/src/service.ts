@@ -1,5 +1,5 @@
 import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, createBusChecks, createRoute } from '@colonnade/bus';
+import { type Bus, connectService, createBusFitnessChecks, createRoute } from '@colonnade/bus';
 import {
   estateGenerate,
   estateRecordOutcomes,
@@ -30,7 +30,7 @@ import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
 import { createRefusalRecorder, type RefusalRecorder } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
-import { createMemberWatch } from './bridge/members.ts';
+import { createRedisMemberWatch } from './bridge/members.ts';
 import type { RedisAddress } from './bridge/redis.ts';
 import { createRedisRefusalWatch } from './bridge/redis-refusals.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
@@ -98,7 +98,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = resources.use(createRefusalRecorder({ auditor, onError: telemetry.recordFailed }));
-  const members = createMemberWatch(toRedisAddress(config));
+  const members = createRedisMemberWatch(toRedisAddress(config));
   const redisRefusals = createRedisRefusalWatch(
     toRedisAddress(config),
     () => bridge.recovery.streams.masters,
@@ -126,7 +126,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
       service: 'pillar-merger',
       hostName: config.hostName,
       channel: bus.peers,
-      checks: { store: () => reader.ping(), redis: bridge.ping, ...createBusChecks(bus) },
+      checks: { store: () => reader.ping(), redis: bridge.ping, ...createBusFitnessChecks(bus) },
       fallbackRegistry: bridge.fallbackRegistry,
       health,
       logger,

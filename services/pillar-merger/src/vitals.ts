@@ -28,7 +28,7 @@ export function createMergerVitals(
   const saltBoxServers = saltBoxUrl.startsWith('rediss:')
     ? parseTlsServers("Salt.Box's Redis", saltBoxUrl, 6379)
     : [];
-  const readRedis = createVitalsReader({
+  const readCertificateVitals = createVitalsReader({
     certificateFiles: [config.redisCaFile, config.redisCertFile, config.saltBoxRedisCaFile],
     servers: [...listRedisServers(config), ...saltBoxServers],
   });
@@ -48,7 +48,7 @@ export function createMergerVitals(
       for (const [id, { atMs }] of tokenUses)
         if (Math.abs(Date.now() - atMs) > IN_USE_MS) tokenUses.delete(id);
       return {
-        ...(await readRedis()),
+        ...(await readCertificateVitals()),
         bridge_keys: [...keyUses.values()],
         master_tokens: Array.from(tokenUses.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
         ...readChannelVitals(),

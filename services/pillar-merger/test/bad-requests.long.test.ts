@@ -35,13 +35,14 @@ before(async () => {
   await world.addPillar(rootTarget, 'role', 'none');
   await world.addSecret(minionTarget('db-1', 'salt-1'), 'password', 'of db-1');
   merger = await world.startMerger();
-  await waitFor('an answer', async () => (await ask()).ok);
+  await waitFor('an answer', async () => (await requestPillar()).ok);
 });
 after(() => world[Symbol.asyncDispose]());
 
 type Fields = Record<string, unknown>;
 
-const ask = (pillarenv = 'auto', minionId = 'web-1') => master.client.requestPillar({ minionId, pillarenv });
+const requestPillar = (pillarenv = 'auto', minionId = 'web-1') =>
+  master.client.requestPillar({ minionId, pillarenv });
 
 function buildRequestJson(overrides: Fields = {}): string {
   const defaults: Fields = {
@@ -172,7 +173,7 @@ test('invalid UTF-8, or an entry without the request field, gets bad_request', a
 
 test('forbidden and unauthorized requests are audited, with who asked for what', async () => {
   await sendRawRequest(buildRequestJson({ pillarenv: 'minion_id:db-1;master:salt-1' }));
-  const records = await world.readRecords();
+  const records = await world.readAuditRecords();
   const denials = records.filter(
     ({ user }) => user.username === 'master:salt-1' && user.groups?.length === 1,
   );
@@ -198,12 +199,12 @@ test('forbidden and unauthorized requests are audited, with who asked for what',
 });
 
 test('a flood of refusals is counted without flooding the audit log', async () => {
-  const before = (await world.readRecords()).length;
+  const before = (await world.readAuditRecords()).length;
   const floods = Array.from({ length: 200 }, () =>
     sendRawRequest(buildRequestJson({ pillarenv: 'task:flood' })),
   );
   for (const code of await Promise.all(floods)) assert.equal(code, 'forbidden');
-  const records = (await world.readRecords()).slice(before);
+  const records = (await world.readAuditRecords()).slice(before);
   assert.ok(records.length < 40, String(records.length));
 });
 
@@ -245,7 +246,7 @@ test('a deleted master gets unknown_master', async () => {
 });
 
 test("a plain environment that the master may read is empty if the estate doesn't have it", async () => {
-  assert.deepEqual(toPillarOrCode(await ask('prod')), {});
+  assert.deepEqual(toPillarOrCode(await requestPillar('prod')), {});
 });
 
 test('a reply is canonical and matches the schema', async () => {
@@ -293,5 +294,5 @@ test('with BRIDGE_REQUIRE_SEALED, only a sealed master gets its pillar', async (
     'an answer',
     async () => (await master.sealed.requestPillar({ minionId: 'web-1', pillarenv: 'auto' })).ok,
   );
-  assert.equal(toPillarOrCode(await ask()), 'forbidden');
+  assert.equal(toPillarOrCode(await requestPillar()), 'forbidden');
 });

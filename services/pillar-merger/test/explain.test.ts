@@ -42,13 +42,13 @@ before(async () => {
   await world.addPillar(minionTarget('web-1', 'salt-1'), 'n', 1);
   merger = await world.startMerger();
   operator = await world.bus.connectAs('operator');
-  await waitFor('an answer', async () => typeof (await ask('web-1')) === 'object');
+  await waitFor('an answer', async () => typeof (await fetchPillar('web-1')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
 
 const explain = (pillarenv: string, minion_id = 'web-1', id = 'salt-1') =>
   operator.request(mergerExplain, { master: id, minion_id, pillarenv }, startTestCall());
-const ask = async (minionId: string) =>
+const fetchPillar = async (minionId: string) =>
   toPillarOrCode(await master.client.requestPillar({ minionId, pillarenv: 'auto' }));
 
 test('omit_values leaves out both secret and plain values', async () => {
@@ -100,7 +100,7 @@ const preview = (overrides: object, pillarenv = 'auto', id = 'web-1') => {
   const request = { master: 'salt-1', minion_id: id, pillarenv, ...overrides };
   return operator.request(mergerExplain, request, startTestCall());
 };
-const change = (op: 'set' | 'delete', target: ResolvedTarget, name: string, is_secret = false) => {
+const buildChange = (op: 'set' | 'delete', target: ResolvedTarget, name: string, is_secret = false) => {
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
   return { op, tgt_type, tgt_id, pillarenv, name, is_secret };
 };
@@ -116,13 +116,13 @@ const summarizeKeys = ({ keys }: Explanation) =>
 test('unsaved changes are merged as if they were saved, without their values', async () => {
   const web = collectionTarget('web', 'ann');
   const changes = [
-    change('set', collectionTarget('eu', 'ann'), 'n'),
-    change('set', minionTarget('web-1', 'salt-1'), 'role'),
-    change('set', rootTarget, 'fresh'),
-    change('set', web, 'password', true),
-    change('delete', web, 'role'),
-    change('set', rootTarget, 'role'),
-    change('set', collectionTarget('us', 'ann'), 'elsewhere'),
+    buildChange('set', collectionTarget('eu', 'ann'), 'n'),
+    buildChange('set', minionTarget('web-1', 'salt-1'), 'role'),
+    buildChange('set', rootTarget, 'fresh'),
+    buildChange('set', web, 'password', true),
+    buildChange('delete', web, 'role'),
+    buildChange('set', rootTarget, 'role'),
+    buildChange('set', collectionTarget('us', 'ann'), 'elsewhere'),
   ];
   const explanation = await preview({ changes });
   assert.deepEqual(summarizeKeys(explanation), [
@@ -155,14 +155,19 @@ test('hypothetical memberships add and remove both pillars and entitlements', as
     ['collection:eu', 'base'],
   ]);
   await assert.rejects(preview({ collections: ['eu'] }, ...previewArgs), { code: 'forbidden' });
-  const other = change('set', minionTarget('web-2', 'salt-1'), 'n');
+  const other = buildChange('set', minionTarget('web-2', 'salt-1'), 'n');
   await assert.rejects(preview({ changes: [other] }, 'minion_id:web-2;master:salt-1'), { code: 'forbidden' });
   await assert.rejects(preview({ collections: ['nowhere'] }), { code: 'bad_request' });
   await assert.rejects(preview({ collections: [] }, 'auto', 'new-1'), { code: 'unknown_minion' });
 });
 
 test('past scopes replace the current ones, and no other scope is read', async () => {
-  const pillar = (pid: string, name: string, { tgtType, tgtId }: ResolvedTarget, is_secret = false) => {
+  const buildPastPillar = (
+    pid: string,
+    name: string,
+    { tgtType, tgtId }: ResolvedTarget,
+    is_secret = false,
+  ) => {
     return { pid, name, tgt_type: tgtType, tgt_id: tgtId, is_secret };
   };
   const eu = collectionTarget('eu', 'ann');
@@ -171,10 +176,16 @@ test('past scopes replace the current ones, and no other scope is read', async (
     ({ pillarenv }) => pillarenv,
   );
   assert.deepEqual((await explain('auto')).scopes, scopes);
-  const past = scopes.map((pillarenv) => ({ pillarenv, pillars: [] as ReturnType<typeof pillar>[] }));
-  past[0]?.pillars.push(pillar('p1', 'role', rootTarget), pillar('p2', 'key', rootTarget, true));
-  past[1]?.pillars.push(pillar('p3', 'role', eu));
-  const changes = [change('set', minionScope, 'key'), change('delete', eu, 'role')];
+  const past = scopes.map((pillarenv) => ({
+    pillarenv,
+    pillars: [] as ReturnType<typeof buildPastPillar>[],
+  }));
+  past[0]?.pillars.push(
+    buildPastPillar('p1', 'role', rootTarget),
+    buildPastPillar('p2', 'key', rootTarget, true),
+  );
+  past[1]?.pillars.push(buildPastPillar('p3', 'role', eu));
+  const changes = [buildChange('set', minionScope, 'key'), buildChange('delete', eu, 'role')];
   assert.deepEqual(summarizeKeys(await preview({ past })), [
     ['key', SECRET_MASK, 'base', []],
     ['role', null, 'collection:eu', ['base']],
@@ -226,7 +237,7 @@ test('explain works while the KMS is down', async () => {
 });
 
 test("a minion's first request registers it through pillar-api", async () => {
-  assert.equal(await ask('new-1'), 'unavailable', 'nobody there to register it');
+  assert.equal(await fetchPillar('new-1'), 'unavailable', 'nobody there to register it');
   const registrations: string[] = [];
   const api = await world.bus.connectAs('pillar-api');
   const registerRoute = createRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
@@ -239,10 +250,10 @@ test("a minion's first request registers it through pillar-api", async () => {
   });
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
   await using _served = await api.serve(service, [registerRoute]);
-  assert.deepEqual(await ask('new-1'), { role: 'none', password: 'of root' });
-  assert.deepEqual(await ask('new-1'), { role: 'none', password: 'of root' });
-  assert.equal(await ask('bad-1'), 'unknown_minion');
-  assert.equal(await ask('lost-1'), 'unknown_minion');
+  assert.deepEqual(await fetchPillar('new-1'), { role: 'none', password: 'of root' });
+  assert.deepEqual(await fetchPillar('new-1'), { role: 'none', password: 'of root' });
+  assert.equal(await fetchPillar('bad-1'), 'unknown_minion');
+  assert.equal(await fetchPillar('lost-1'), 'unknown_minion');
   assert.deepEqual(registrations, ['new-1', 'bad-1', 'lost-1']);
 });
 

@@ -16,9 +16,9 @@ test("one master's hung requests leave room for another's, and readiness fails w
   await world.addSecret(minionTarget('sealed', 'greedy'), 'password', 'x');
   await world.addSecret(minionTarget('sealed', 'modest'), 'password', 'x');
   const merger = await world.startMerger({ MERGER_CONCURRENCY: String(CONCURRENCY) });
-  const askPlain = () => modest.client.requestPillar({ minionId: 'plain', pillarenv: 'auto' });
+  const requestPlainPillar = () => modest.client.requestPillar({ minionId: 'plain', pillarenv: 'auto' });
   const isReady = async () => (await fetch(`${merger.url}/readyz`)).ok;
-  await waitFor('an answer', async () => (await askPlain()).ok);
+  await waitFor('an answer', async () => (await requestPlainPillar()).ok);
   await waitFor('ready', isReady);
 
   // A frozen KMS neither responds nor refuses, so decryption hangs.
@@ -29,14 +29,15 @@ test("one master's hung requests leave room for another's, and readiness fails w
     );
   const hanging = flood(greedy.client);
   await waitFor('them to be under way', async () => (await countPending('greedy')) >= CONCURRENCY / 2);
-  for (let i = 0; i < 5; i += 1) assert.deepEqual(toPillarOrCode(await askPlain()), { role: 'none' });
+  for (let i = 0; i < 5; i += 1)
+    assert.deepEqual(toPillarOrCode(await requestPlainPillar()), { role: 'none' });
 
   assert.equal(await Promise.race([...hanging, 'all still hang']), 'all still hang');
   const modestRequests = flood(modest.client);
   await waitFor('not to be ready', async () => !(await isReady()));
   await world.kms.kill('SIGCONT');
   await Promise.all([...hanging, ...modestRequests]);
-  await waitFor('an answer', async () => (await askPlain()).ok);
+  await waitFor('an answer', async () => (await requestPlainPillar()).ok);
   await waitFor('ready again', isReady);
 
   async function countPending(master: string): Promise<number> {

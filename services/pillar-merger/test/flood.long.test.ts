@@ -107,7 +107,7 @@ test('a flood is trimmed to the limit, counted, and audited once', async () => {
 });
 
 async function readFloodRecords() {
-  const records = await world.readRecords();
+  const records = await world.readAuditRecords();
   return records.filter(
     (record) =>
       record.user.username === `master:${HOSTILE}` && record.responseStatus?.reason === 'overloaded',

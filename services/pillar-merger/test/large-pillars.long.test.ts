@@ -43,11 +43,11 @@ before(async () => {
   merger = await world.startMerger();
   hookRunner = await world.bus.connectAs('hook-runner');
   operator = await world.bus.connectAs('operator');
-  await waitFor('an answer', async () => typeof (await ask('web-0')) === 'object');
+  await waitFor('an answer', async () => typeof (await fetchPillar('web-0')) === 'object');
 });
 after(() => world[Symbol.asyncDispose]());
 
-const ask = async (minionId: string) =>
+const fetchPillar = async (minionId: string) =>
   toPillarOrCode(await master.client.requestPillar({ minionId, pillarenv: 'base' }));
 const compile = (ids: readonly string[]) =>
   hookRunner.request(
@@ -87,7 +87,7 @@ test('masters are answered during heavy compilation', async () => {
   });
   let replyCount = 0;
   do {
-    const pillar = (await ask('web-0')) as object;
+    const pillar = (await fetchPillar('web-0')) as object;
     assert.equal(Object.keys(pillar).length, ROOT_PILLARS);
     replyCount += 1;
   } while (!isDone);
@@ -112,9 +112,9 @@ test('256 large merges at once stay within the byte budget, and their wait count
   await world.addMinion('salt-2', 'web');
   await world.addSecret(target, 'password', 'sesame');
   await world.addPillar(target, 'blob', BLOB);
-  const askOnce = async () =>
+  const fetchBlobs = async () =>
     toPillarOrCode(await client.requestPillar({ minionId: 'web', pillarenv: 'blobs' }));
-  await waitFor('an answer', async () => typeof (await askOnce()) === 'object');
+  await waitFor('an answer', async () => typeof (await fetchBlobs()) === 'object');
   const readGauges = async () => {
     const text = await (await fetch(`${merger.url}/metrics`)).text();
     const read = (name: string) => Number(text.match(`\ncolonnade_merger_${name}\\S* (\\S+)`)?.[1]);
@@ -123,7 +123,7 @@ test('256 large merges at once stay within the byte budget, and their wait count
 
   // No merge can finish without crypto-kms, so all admitted merges hold their memory at once.
   await world.kms.kill('SIGSTOP');
-  const replies = Promise.all(Array.from({ length: 256 }, askOnce));
+  const replies = Promise.all(Array.from({ length: 256 }, fetchBlobs));
   const { reserved } = await waitFor('a backlog', async () => {
     const gauges = await readGauges();
     return gauges.backlog > 0.5 && gauges.reserved > 0.95 * LIMITS.mergerWorkBytes ? gauges : undefined;

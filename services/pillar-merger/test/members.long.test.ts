@@ -4,7 +4,7 @@ import { buildMergerAclRules } from '@colonnade/contracts';
 import { startRedisWithSentinels } from '../../../test/support/redis-sentinels.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createMemberWatch } from '../src/bridge/members.ts';
+import { createRedisMemberWatch } from '../src/bridge/members.ts';
 import { createSentinel } from '../src/bridge/redis.ts';
 
 test('Sentinels that may only name the primary count as working, and losing every replica is noticed', async (t) => {
@@ -23,7 +23,7 @@ test('Sentinels that may only name the primary count as working, and losing ever
       .call('ACL', 'SETUSER', 'default', '-sentinel|master', '-sentinel|replicas')
       .finally(() => admin.disconnect());
   }
-  const watch = createMemberWatch(address);
+  const watch = createRedisMemberWatch(address);
   const waitForMembers = (working: number, faulty: readonly string[]) =>
     waitFor(
       `${working} working members`,

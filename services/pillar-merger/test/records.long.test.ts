@@ -24,14 +24,15 @@ before(async () => {
   await world.addPillar(rootTarget, 'role', 'none');
   await world.addSecret(minionTarget('secret-1', 'salt-1'), 'password', 'never on record');
   await world.startMerger();
-  await waitFor('an answer', async () => (await ask('plain-1')).ok);
+  await waitFor('an answer', async () => (await requestPillar('plain-1')).ok);
 });
 after(() => world[Symbol.asyncDispose]());
 
-const ask = (minionId: string, pillarenv = 'auto') => master.client.requestPillar({ minionId, pillarenv });
+const requestPillar = (minionId: string, pillarenv = 'auto') =>
+  master.client.requestPillar({ minionId, pillarenv });
 
 async function readMinionRecords(minionId: string): Promise<readonly AuditEvent[]> {
-  const records = await world.readRecords();
+  const records = await world.readAuditRecords();
   return records.filter(
     (record) => record.objectRef?.subresource === 'pillar' && record.objectRef.name === minionId,
   );
@@ -43,7 +44,7 @@ for (const [minion, secrets] of [
 ] as const) {
   test(`a merge with ${secrets} secrets is audited before its reply`, async () => {
     const before = (await readMinionRecords(minion)).length;
-    assert.ok((await ask(minion)).ok);
+    assert.ok((await requestPillar(minion)).ok);
     const records = await readMinionRecords(minion);
     assert.equal(records.length, before + 1);
     const last = records.at(-1);
@@ -58,7 +59,7 @@ for (const [minion, secrets] of [
 test('concurrent merges each get an audit record, in fewer messages', async () => {
   const before = (await readMinionRecords('plain-1')).length;
   const messagesBefore = await countAuditMessages();
-  const replies = await Promise.all(Array.from({ length: 300 }, () => ask('plain-1')));
+  const replies = await Promise.all(Array.from({ length: 300 }, () => requestPillar('plain-1')));
   assert.ok(replies.every((reply) => reply.ok));
   assert.equal((await readMinionRecords('plain-1')).length, before + 300);
   const sent = (await countAuditMessages()) - messagesBefore;
@@ -67,10 +68,10 @@ test('concurrent merges each get an audit record, in fewer messages', async () =
 
 test('concurrent merges with secrets each get an audit record, in fewer messages', async () => {
   const countRecords = async () =>
-    (await world.readRecords()).filter((record) => record.objectRef?.name === 'secret-1').length;
+    (await world.readAuditRecords()).filter((record) => record.objectRef?.name === 'secret-1').length;
   const before = await countRecords();
   const messagesBefore = await countAuditMessages();
-  const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
+  const replies = await Promise.all(Array.from({ length: 100 }, () => requestPillar('secret-1')));
   assert.ok(replies.every((reply) => reply.ok));
   assert.ok((await countAuditMessages()) - messagesBefore < 80);
   assert.equal(await countRecords(), before + 100);
@@ -91,7 +92,7 @@ test('the record of a slow merge or refusal says when its request was received',
   const codes = { 'new-1': 200, 'refused-1': 403 };
   for (const [minion, code] of Object.entries(codes)) {
     const requestedAtMs = Date.now();
-    await ask(minion);
+    await requestPillar(minion);
     const [record] = await readMinionRecords(minion);
     assert.equal(record?.responseStatus?.code, code);
     const receivedMs = Date.parse(record.requestReceivedTimestamp);
@@ -104,21 +105,21 @@ test('the record of a slow merge or refusal says when its request was received',
 test('a failed merge is audited too, with its code', async () => {
   await world.kms.kill('SIGKILL');
   // NATS may still route to the dead KMS. The error then comes at the deadline, and may be dropped as late.
-  const reply = await waitFor('a reply', () => ask('secret-1'));
+  const reply = await waitFor('a reply', () => requestPillar('secret-1'));
   assert.equal(toPillarOrCode(reply), 'kms_unavailable');
   await waitFor('its record', async () =>
     (await readMinionRecords('secret-1')).some(
       ({ responseStatus }) => responseStatus?.code === 503 && responseStatus.reason === 'kms_unavailable',
     ),
   );
-  assert.ok((await ask('plain-1')).ok);
+  assert.ok((await requestPillar('plain-1')).ok);
 });
 
 test('no merge is answered until the audit stream is back', async () => {
   await world.bus.nats.kill('SIGKILL');
-  await waitFor('unavailable', async () => toPillarOrCode(await ask('plain-1')) === 'unavailable');
+  await waitFor('unavailable', async () => toPillarOrCode(await requestPillar('plain-1')) === 'unavailable');
   await world.bus.nats.restart();
-  await waitFor('an answer', async () => (await ask('plain-1')).ok);
+  await waitFor('an answer', async () => (await requestPillar('plain-1')).ok);
 });
 
 async function countAuditMessages(): Promise<number> {

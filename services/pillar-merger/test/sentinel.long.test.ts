@@ -90,8 +90,14 @@ async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<voi
     await waitFor('the merger at the other', async () => (await admin.exists(BRIDGE_ALIVE_KEY)) === 1, {
       limitMs: 60_000,
     });
-    await using moved = connectBridge({ ...master.login, port: otherPort, bridgeKey: BRIDGE_PUBLIC_KEY });
-    const next = await waitForFirstReply(() => moved.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }));
+    await using newPrimaryClient = connectBridge({
+      ...master.login,
+      port: otherPort,
+      bridgeKey: BRIDGE_PUBLIC_KEY,
+    });
+    const next = await waitForFirstReply(() =>
+      newPrimaryClient.requestPillar({ minionId: 'web-1', pillarenv: 'auto' }),
+    );
     assert.deepEqual(toPillarOrCode(next), { role: 'any' });
   } finally {
     admin.disconnect();

@@ -68,7 +68,7 @@ export type MergerTestWorld = AsyncDisposable &
     masterPassword: string;
     /** Recreates a master's Redis user, which a restart removes. */
     createRedisUser(master: string): Promise<void>;
-    readRecords(): Promise<readonly AuditEvent[]>;
+    readAuditRecords(): Promise<readonly AuditEvent[]>;
   };
 
 export { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
@@ -128,7 +128,7 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
     ...estate,
     ...createMasters({ redis, admin, estate, issueToken, resources }),
     startMerger: createMergerStarter(dir, env, resources),
-    readRecords: () => readRecords(bus),
+    readAuditRecords: () => readAuditRecords(bus),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
@@ -221,7 +221,7 @@ async function signGrant(apiToken: string, act: GrantAction, res: string): Promi
     .sign(deriveGrantKey(apiToken));
 }
 
-async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
+async function readAuditRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
   const observer = await bus.connectObserver();
   const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
@@ -245,10 +245,10 @@ export function toPillarOrCode(reply: BridgeReply): unknown {
  * gives up quickly if they are slow to arrive.
  */
 export function waitForFirstReply<Reply extends Parameters<typeof toPillarOrCode>[0]>(
-  ask: () => Promise<Reply>,
+  sendRequest: () => Promise<Reply>,
 ): Promise<Reply> {
   return waitFor('the merger to have the keys', async () => {
-    const reply = await ask();
+    const reply = await sendRequest();
     return toPillarOrCode(reply) === 'kms_unavailable' ? undefined : reply;
   });
 }

@@ -13,7 +13,7 @@ const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, co
 /** Returns the result of a pass that synced every Secret. */
 function buildPassResult(
   warnings: readonly SourceProblem[],
-  otherType: SyncResult['otherType'],
+  nonTlsTargets: SyncResult['nonTlsTargets'],
   outdatedCa: string[] = [],
 ): ReconcileResult {
   const facts = {
@@ -22,7 +22,7 @@ function buildPassResult(
     leafFingerprint: 'a',
     warnings,
   };
-  const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType, outdatedCa };
+  const secrets = { counts, failures: [], written: [], retryAtMs: undefined, nonTlsTargets, outdatedCa };
   return { source: { ok: true, source: { facts } as unknown as TlsSource }, secrets };
 }
 

@@ -189,7 +189,7 @@ function findWarning(
     const message = `${namespaces}: the Secret's own ca.crt is not rotated, and does not trust the new certificate`;
     return { status: 'True', reason: 'TargetCAOutdated', message };
   }
-  const [nonTlsTarget] = secrets?.otherType ?? [];
+  const [nonTlsTarget] = secrets?.nonTlsTargets ?? [];
   if (nonTlsTarget === undefined) return undefined;
   const message = `${nonTlsTarget.namespace}: the Secret has the type ${nonTlsTarget.type}, which some ingress controllers ignore: delete it, and create it as kubernetes.io/tls`;
   return { status: 'True', reason: 'OtherSecretType', message };

@@ -42,14 +42,14 @@ export async function readConfirmedSource(
   const acceptedLeaf = targetLeaves.find(({ fingerprint }) => fingerprint === acceptedFingerprint);
   const currentLeaves = acceptedLeaf === undefined ? targetLeaves : [acceptedLeaf];
   const nextLeaf = isAccepted ? undefined : parseLeafCertificate(crt);
-  const loss = nextLeaf && findReplacementRisk(currentLeaves, nextLeaf);
-  if (loss === undefined) return checkValidityGap(sourceResult, currentLeaves);
+  const risk = nextLeaf && findReplacementRisk(currentLeaves, nextLeaf);
+  if (risk === undefined) return checkValidityGap(sourceResult, currentLeaves);
   const mismatch =
     confirmation === undefined
       ? ''
       : ` The annotation ${CONFIRM_ANNOTATION} is not this certificate's fingerprint.`;
   const command = formatConfirmCommand(name, leafFingerprint);
-  const message = `${loss}. Nothing was written.${mismatch} Correct the source, or confirm it: ${command}`;
+  const message = `${risk}. Nothing was written.${mismatch} Correct the source, or confirm it: ${command}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }
 

@@ -29,40 +29,40 @@ function setUp(t: TestContext) {
     await nextTurn();
     return passes.map(({ name }) => name).join('');
   };
-  return { jobs, passes, deleted, telemetry, begun: advanceAndListPasses };
+  return { jobs, passes, deleted, telemetry, advanceAndListPasses };
 }
 
 test('runs four passes at once, and one more for changes made during a pass', async (t) => {
-  const { jobs, passes, begun } = setUp(t);
+  const { jobs, passes, advanceAndListPasses } = setUp(t);
   for (const name of 'abcdea') jobs.wake(name);
-  assert.equal(await begun(), 'abcd');
+  assert.equal(await advanceAndListPasses(), 'abcd');
   for (const name of 'aa') jobs.wake(name);
   passes[1]?.resolve(1000);
   passes[2]?.resolve(1000);
-  assert.equal(await begun(), 'abcde');
+  assert.equal(await advanceAndListPasses(), 'abcde');
   passes[0]?.resolve(1000);
-  assert.equal(await begun(), 'abcdea');
+  assert.equal(await advanceAndListPasses(), 'abcdea');
   passes[5]?.resolve(5000);
-  assert.equal(await begun(999), 'abcdea');
-  assert.equal(await begun(1), 'abcdeabc');
+  assert.equal(await advanceAndListPasses(999), 'abcdea');
+  assert.equal(await advanceAndListPasses(1), 'abcdeabc');
 });
 
 test('backs off after each failure, retries at once on a change, and resets on success', async (t) => {
-  const { jobs, passes, telemetry, begun } = setUp(t);
+  const { jobs, passes, telemetry, advanceAndListPasses } = setUp(t);
   const expectPause = async (ms: number) => {
-    const before = await begun(0);
-    assert.equal(await begun(ms - 1), before);
-    assert.equal(await begun(1), `${before}a`);
+    const before = await advanceAndListPasses(0);
+    assert.equal(await advanceAndListPasses(ms - 1), before);
+    assert.equal(await advanceAndListPasses(1), `${before}a`);
   };
   const fail = (code: 'unavailable' | 'conflict') => passes.at(-1)?.reject(new ColonnadeError(code, 'no'));
   jobs.wake('a');
-  await begun();
+  await advanceAndListPasses();
   fail('unavailable');
   await expectPause(500);
   fail('unavailable');
-  assert.equal(await begun(), 'aa');
+  assert.equal(await advanceAndListPasses(), 'aa');
   jobs.wake('a');
-  assert.equal(await begun(), 'aaa');
+  assert.equal(await advanceAndListPasses(), 'aaa');
   fail('unavailable');
   await expectPause(2000);
   passes.at(-1)?.resolve(7000);
@@ -74,40 +74,40 @@ test('backs off after each failure, retries at once on a change, and resets on s
 });
 
 test('gives a deleted IngressTLS one last pass, unless it is recreated', async (t) => {
-  const { jobs, passes, deleted, begun } = setUp(t);
+  const { jobs, passes, deleted, advanceAndListPasses } = setUp(t);
   jobs.wake('a');
-  await begun();
+  await advanceAndListPasses();
   deleted.add('a');
   jobs.wake('a');
   passes[0]?.resolve(1000);
-  assert.equal(await begun(), 'aa');
+  assert.equal(await advanceAndListPasses(), 'aa');
   deleted.delete('a');
   jobs.wake('a');
-  assert.equal(await begun(), 'aa');
+  assert.equal(await advanceAndListPasses(), 'aa');
   passes[1]?.resolve(1000);
-  assert.equal(await begun(), 'aaa');
+  assert.equal(await advanceAndListPasses(), 'aaa');
   passes[2]?.resolve(1000);
   deleted.add('a');
   jobs.wake('a');
-  assert.equal(await begun(), 'aaaa');
+  assert.equal(await advanceAndListPasses(), 'aaaa');
   passes[3]?.resolve(1000);
-  assert.equal(await begun(60_000), 'aaaa');
+  assert.equal(await advanceAndListPasses(60_000), 'aaaa');
   deleted.delete('a');
   jobs.wake('a');
-  assert.equal(await begun(), 'aaaaa');
+  assert.equal(await advanceAndListPasses(), 'aaaaa');
 });
 
 test('waits for running passes when stopping, and starts no new ones', async (t) => {
-  const { jobs, passes, begun } = setUp(t);
+  const { jobs, passes, advanceAndListPasses } = setUp(t);
   for (const name of 'abcde') jobs.wake(name);
-  await begun();
+  await advanceAndListPasses();
   const onStopped = t.mock.fn();
   const stopped = jobs[Symbol.asyncDispose]().then(onStopped);
   jobs.wake('f');
-  await begun();
+  await advanceAndListPasses();
   assert.ok(passes.every(({ stop }) => stop.aborted));
   assert.equal(onStopped.mock.callCount(), 0);
   for (const pass of passes) pass.resolve(1000);
-  assert.equal(await begun(60_000), 'abcd');
+  assert.equal(await advanceAndListPasses(60_000), 'abcd');
   await stopped;
 });

@@ -165,8 +165,8 @@ function createHostGuard(
     return undefined;
   const remedy = `Exclude the namespace, correct the source, or confirm it: ${formatConfirmCommand(name, nextLeaf.fingerprint)}`;
   return (currentLeaf) => {
-    const loss = findReplacementRisk([currentLeaf], nextLeaf);
-    return loss && `${loss}. This Secret was not written. ${remedy}`;
+    const risk = findReplacementRisk([currentLeaf], nextLeaf);
+    return risk && `${risk}. This Secret was not written. ${remedy}`;
   };
 }
 

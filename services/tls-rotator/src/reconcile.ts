@@ -14,7 +14,7 @@ import {
   shouldKeepOldCa,
 } from './reconcile-pass.ts';
 import { withRemedy } from './remedies.ts';
-import { getOldCaDropTime } from './rules/rollout.ts';
+import { getOldCaDropTimeMs } from './rules/rollout.ts';
 import type { SyncJob, SyncResult } from './secrets/sync.ts';
 import type { SourceResult, TlsSource } from './source.ts';
 import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';
@@ -182,7 +182,7 @@ function computeTrustStatus(
   const base = { fingerprint: getTrustFingerprint(source), servedSince: new Date(sinceMs).toISOString() };
   if (!enabled) return base;
   const nowMs = Date.now();
-  const dropAtMs = getOldCaDropTime({
+  const dropAtMs = getOldCaDropTimeMs({
     source: '',
     servedSinceMs: sinceMs,
     dropAfterMs: dropOldCAAfterSeconds * 1000,

@@ -18,18 +18,18 @@ import {
   type ReconcileDeps,
   shouldKeepOldCa,
 } from './reconcile-pass.ts';
-import { getOldCaDropTime } from './rules/rollout.ts';
+import { getOldCaDropTimeMs } from './rules/rollout.ts';
 import type { TlsSource } from './source.ts';
 import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';
 import type { IngressTlsStatus } from './status.ts';
 
 type RouteDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'> & {
-  leader: () => string | undefined;
+  getLeader: () => string | undefined;
 };
 
 /** Creates the read-only routes that operators call over the bus. Any replica can answer them. */
 export function createRoutes(deps: RouteDeps): Route[] {
-  const { client, watches, leader } = deps;
+  const { client, watches, getLeader } = deps;
   return [
     createRoute(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
       const { ingresses, outdated } = await readCurrentIngresses(client, watches.ingresses);
@@ -44,11 +44,11 @@ export function createRoutes(deps: RouteDeps): Route[] {
           ...(served ? { served: listServedCertificates(ingress) } : {}),
         }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
-      if (outdated === undefined) return { leader: leader() ?? null, items };
+      if (outdated === undefined) return { leader: getLeader() ?? null, items };
       // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
       return { leader: null, items, ...(wantsReason ? { outdated } : {}) };
     }),
-    createRoute(tlsPlan, async ({ name }) => planPass(findIngress(deps, name), deps)),
+    createRoute(tlsPlan, async ({ name }) => planPass(requireIngress(deps, name), deps)),
   ];
 }
 
@@ -150,7 +150,7 @@ function planOldCaDrop(
   ];
   if (servedSinceMs === undefined) return buildSteps(`${seconds} s after every Secret has changed`);
   if (shouldKeepOldCa(status)) return buildSteps('not while a host serves another certificate');
-  const dropAtMs = getOldCaDropTime({
+  const dropAtMs = getOldCaDropTimeMs({
     source: '',
     servedSinceMs,
     dropAfterMs: seconds * 1000,
@@ -160,15 +160,15 @@ function planOldCaDrop(
 }
 
 /** @throws ColonnadeError `not_found`, or `unavailable` before the first list completes */
-function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): IngressTls {
+function requireIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): IngressTls {
   if (!watches.ingresses.isSynced() || !watches.namespaces.isSynced())
     throw new ColonnadeError(
       'unavailable',
       'tls-rotator has not yet loaded its resources from the API server',
     );
-  const found = watches.ingresses.get(name);
-  if (found === undefined) throw createNotFoundError(name);
-  return found;
+  const ingress = watches.ingresses.get(name);
+  if (ingress === undefined) throw createNotFoundError(name);
+  return ingress;
 }
 
 function createNotFoundError(name: string): ColonnadeError {

@@ -114,7 +114,14 @@ export async function createTlsRotator(
     }),
   );
   const { watches } = controller;
-  const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => leadership.holder() });
+  const routes = createRoutes({
+    client,
+    watches,
+    allowed,
+    sync,
+    roller,
+    getLeader: () => leadership.holder(),
+  });
   const readVitals = withReadiness(health, async () => ({ expiry_stages: telemetry.listExpiryStages() }));
   resources.use(bus.serve({ ...SERVICE, readVitals, fitness, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', checkWatches);
@@ -123,7 +130,7 @@ export async function createTlsRotator(
   return { url: ops.url, announce: { url: ops.url }, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }
 
-type Deps = {
+type RecorderDeps = {
   spool: Spool;
   client: KubeClient;
   telemetry: Telemetry;
@@ -134,7 +141,7 @@ type Deps = {
 
 function openRecorder(
   config: TlsRotatorConfig,
-  { spool, client, telemetry, logger, metrics, resources }: Deps,
+  { spool, client, telemetry, logger, metrics, resources }: RecorderDeps,
 ): ActivityRecorder {
   // A record counts as stored once it is in the spool, which delivers it to NATS later.
   const spoolBus = {

@@ -99,6 +99,6 @@ function describeProblems(problems: readonly SourceProblem[]): string {
 
 function buildSource(facts: SourceFacts): TlsSource {
   const encode = (text: string) => Buffer.from(text).toString('base64');
-  const targets = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
-  return { facts, data: targets, caKey: facts.extraKey };
+  const data = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
+  return { facts, data, caKey: facts.extraKey };
 }

@@ -121,10 +121,10 @@ type ClusterApi = Pick<Kube, 'url' | 'ca' | 'call'>;
 async function balanceNodes(
   plane: TestNodes,
   caFile: string,
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<ClusterApi> {
   const targets = plane.nodes.map(({ address }) => ({ host: address, port: 6443 }));
-  const url = `https://127.0.0.1:${owner.use(await startTcpBalancer(targets)).port}`;
+  const url = `https://127.0.0.1:${resources.use(await startTcpBalancer(targets)).port}`;
   // An API server that is shutting down still accepts connections and then drops them, so retry.
   const call: KubeCall = (method, apiPath, options = {}) =>
     waitFor(

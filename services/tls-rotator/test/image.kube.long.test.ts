@@ -95,7 +95,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   await cluster.createNamespace('dapp-ingress');
   await cluster.createSecret('dapp-ingress', { 'tls.crt': leaf.cert, 'tls.key': leaf.key });
   const sourceSecretRef = { namespace: 'dapp-ingress', name: 'ingress-tls' };
-  await cluster.apply('common', { sourceSecretRef, namespaces: ['default'], createIfMissing: true });
+  await cluster.createIngress('common', { sourceSecretRef, namespaces: ['default'], createIfMissing: true });
   await cluster.waitForCondition('common', 'Ready', 'True Rotated');
   assert.equal((await cluster.readSecretData('default'))?.['tls.crt'], leaf.cert);
   const operator = `COLONNADE_NATS_URL=${nats.url} COLONNADE_NATS_NKEY_FILE=${dir}/operator.nk COLONNADE_NATS_CA_FILE=${ca.certFile}`;

@@ -29,7 +29,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
 
   test('a stopped kubelet stops the rollout with a true message, whose remedy resumes it', async (t) => {
     // The kubelet gives the API server 30 seconds to exit.
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { stopTimeoutSeconds: 45 } } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { stopTimeoutSeconds: 45 } } });
     const running = await node.sh('pgrep -x kube-apiserver');
     const next = plane.createMaterial('second');
     await node.sh('systemctl stop kubelet');
@@ -51,7 +51,7 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
   });
 
   test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
     const trusted = await readNodeFile(node, CA_PATH);
     const next = plane.createMaterial('third');
     await node.sh('mv /etc/kubernetes/pki/sa.pub /etc/kubernetes');

@@ -63,7 +63,7 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
   const applyOptions: Json = reload
     ? { reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: issuer.url } }
     : { restart: { allowDowntime: count === 1 } };
-  await cluster.apply('common', {
+  await cluster.createIngress('common', {
     sourceSecretRef: { namespace: SOURCE_NAMESPACE, name: 'ingress-tls' },
     namespaces: ['dex'],
     apiServerOIDC: { enabled: true, ...applyOptions },
@@ -138,7 +138,7 @@ export async function waitUntilDelivered(
 ): Promise<void> {
   const hasArrived = async () => {
     if ((await cluster.readSecretData('dex'))?.['tls.crt'] === next['tls.crt']) return true;
-    throw new Error(JSON.stringify(await cluster.status('common')));
+    throw new Error(JSON.stringify(await cluster.readStatus('common')));
   };
   await waitFor('the Secret', hasArrived, WAIT_OPTIONS);
   await cluster.waitForCondition('common', 'Ready', 'True Rotated');
@@ -153,7 +153,11 @@ export async function waitUntilRotated(plane: KubeadmPlane, next: SourceSecretDa
 
 /** Waits until the rollout has stopped, and returns the message. */
 export async function waitUntilStopped({ cluster }: KubeadmPlane): Promise<string> {
-  await waitFor('the rollout to stop', async () => (await cluster.status('common')).stopped, WAIT_OPTIONS);
+  await waitFor(
+    'the rollout to stop',
+    async () => (await cluster.readStatus('common')).stopped,
+    WAIT_OPTIONS,
+  );
   return await cluster.waitForCondition('common', 'Degraded', 'True RolloutStopped');
 }
 

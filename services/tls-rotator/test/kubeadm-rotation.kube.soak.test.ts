@@ -50,7 +50,7 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
 
   test('dropping the old CA leaves only the new one trusted', async (t) => {
     await reportDowntime(t, plane, async () => {
-      await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+      await plane.cluster.patchIngress('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
       await waitFor(
         'the file',
         async () => (await readNodeFile(node, CA_PATH)) === second['ca.crt'],

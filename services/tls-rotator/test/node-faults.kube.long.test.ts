@@ -44,9 +44,10 @@ describe('failures on nodes', {
     waitFor(
       `${type} ${expected} ${message}`,
       async () => {
-        const { conditions, nodes } = await plane.cluster.status('common');
+        const { conditions, nodes } = await plane.cluster.readStatus('common');
         const condition = conditions.find((candidate) => candidate.type === type);
-        if ((await plane.cluster.condition('common', type)) === 'not seen') throw new Error('not seen yet');
+        if ((await plane.cluster.readCondition('common', type)) === 'not seen')
+          throw new Error('not seen yet');
         const text = `${condition?.message} ${nodes?.map((node) => node.message).join(' ')}`;
         if (`${condition?.status} ${condition?.reason}` === expected && message.test(text)) return true;
         throw new Error(JSON.stringify({ found: condition, nodes }));
@@ -55,7 +56,8 @@ describe('failures on nodes', {
     );
   const waitUntilReady = () => waitForCondition('Ready', 'True Rotated', /./u);
   const readPids = async (node: TestNode) => (await node.exec('pgrep', '-x', 'kube-apiserver')).trim();
-  const retry = (reason: string) => plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': reason });
+  const retry = (reason: string) =>
+    plane.cluster.annotateIngress('common', { 'tls.dropapp.ru/retry': reason });
   const setHosts = (text: string) =>
     plane.cluster.setSecret('colonnade', { known_hosts: text }, 'tls-rotator-known-hosts');
   /** Returns once the API server is running with the new manifest. */
@@ -74,7 +76,7 @@ describe('failures on nodes', {
     const validHosts = plane.plane.knownHosts;
     const before = await Promise.all([readPids(node1), readPids(node2)]);
     await setHosts(`elsewhere ${node1.hostKeys[0]}\n`);
-    await plane.cluster.apply('common', plane.spec());
+    await plane.cluster.createIngress('common', plane.spec());
     await waitForCondition(
       'APIServersRotated',
       'False RollingOut',
@@ -133,7 +135,7 @@ describe('failures on nodes', {
       const line = `${parsed.type} ${parsed.getPublicSSH().toString('base64')}\n`;
       for (const node of [node1, node2]) await writeFile(node.file('etc/ssh/authorized_keys'), line);
       await setSshKey(text);
-      await plane.cluster.change('common', {
+      await plane.cluster.patchIngress('common', {
         apiServerOIDC: { ssh: { user: name === 'PEM' ? 'root' : PLAIN_USER } },
       });
       await retry(name);
@@ -174,7 +176,7 @@ describe('failures on nodes', {
     assert.notEqual(await readPids(node2), before[1]);
   });
 
-  const setRestart = (restart: Json) => plane.cluster.change('common', { apiServerOIDC: { restart } });
+  const setRestart = (restart: Json) => plane.cluster.patchIngress('common', { apiServerOIDC: { restart } });
   const waitUntilStopped = (message: RegExp) => waitForCondition('Degraded', 'True RolloutStopped', message);
   const isTrusting = async (node: TestNode, { 'ca.crt': ca }: SourceSecretData) =>
     String(await plane.fetchFromNode(node, '/loaded-ca')).includes(ca.trim());
@@ -185,16 +187,16 @@ describe('failures on nodes', {
   };
 
   test('shows a paused node as waiting, and refuses one where a backup defines the same pod', async () => {
-    await plane.cluster.change('common', { paused: true });
+    await plane.cluster.patchIngress('common', { paused: true });
     await waitForCondition('Ready', 'False Paused', /^/u);
     const ca = await plane.readNodeCa(node1);
     const served = await plane.cluster.readSecretData('shop');
     const next = plane.createMaterial('with a backup');
     await plane.cluster.setSecret('ingress', next);
     await waitForCondition('APIServersRotated', 'False RollingOut', /cannot start right now/u);
-    const [row] = (await plane.cluster.status('common')).nodes ?? [];
+    const [row] = (await plane.cluster.readStatus('common')).nodes ?? [];
     await useBackup(node1);
-    await plane.cluster.change('common', { paused: false });
+    await plane.cluster.patchIngress('common', { paused: false });
     await waitUntilStopped(
       /node-1: look: \S+\/kube-apiserver\.yaml\.bak defines the same pod.* was not changed/u,
     );
@@ -249,7 +251,7 @@ describe('failures on nodes', {
     );
     assert.match(await readFile(node1.file(log), 'utf8'), /this CA is fatal/u);
     assert.deepEqual([await isTrusting(node1, next), await readPids(node2)], [false, before]);
-    assert.equal((await plane.cluster.status('common')).nodes?.[0]?.phase, 'RolledBack');
+    assert.equal((await plane.cluster.readStatus('common')).nodes?.[0]?.phase, 'RolledBack');
     const annotation = /"annotations": \{"tls.dropapp.ru\/rolled-back-at": "[^"]+"\}, /u;
     assert.equal((await readFile(node1.file(MANIFEST), 'utf8')).replace(annotation, ''), manifest);
     assert.ok(rotator.log().some(({ msg, step }) => msg === 'rollout stopped' && step === 'start'));
@@ -259,7 +261,11 @@ describe('failures on nodes', {
     await rotator[Symbol.asyncDispose]();
     await plane.cluster.merge(ingressTlsPath('common', 'status'), { status: { stopped: null } });
     rotator = await startRotator(plane.kubeconfig, plane.env);
-    await waitFor('the same stop', async () => (await plane.cluster.status('common')).stopped, WAIT_OPTIONS);
+    await waitFor(
+      'the same stop',
+      async () => (await plane.cluster.readStatus('common')).stopped,
+      WAIT_OPTIONS,
+    );
     assert.equal(await readPids(node1), running);
 
     await node1.setKubeletSpeed();
@@ -288,10 +294,10 @@ describe('failures on nodes', {
   });
 
   soakTest('names the address and the error when an API server cannot be reached', async () => {
-    await plane.cluster.change('common', { apiServerOIDC: { apiServer: { port: 6444 } } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { apiServer: { port: 6444 } } });
     const message = /is not ready \(127\.0\.0\.1:6444: .*Connection refused/u;
     await waitForCondition('APIServersRotated', 'False RollingOut', message);
-    await plane.cluster.change('common', { apiServerOIDC: { apiServer: null } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { apiServer: null } });
     await waitUntilReady();
   });
 
@@ -309,7 +315,7 @@ describe('failures on nodes', {
       const otherPids = await readPids(node2);
       const otherCa = await plane.readNodeCa(node2);
       await writeFile(node1.file('/etc/kubernetes/broken'), '');
-      await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
+      await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
       await plane.cluster.setSecret('ingress', plane.createMaterial('fifth'));
       await waitForCondition(
         'Degraded',
@@ -318,12 +324,14 @@ describe('failures on nodes', {
       );
       assert.equal(await plane.readNodeCa(node1), ca);
       assert.deepEqual([await readPids(node2), await plane.readNodeCa(node2)], [otherPids, otherCa]);
-      const status = await plane.cluster.status('common');
+      const status = await plane.cluster.readStatus('common');
       assert.equal(status.nodes?.[0]?.phase, 'Failed');
       assert.equal(status.stopped?.node, 'node-1');
       await rm(node1.file('/etc/kubernetes/broken'));
       await waitFor('it to recover', () => plane.isReady(node1), WAIT_OPTIONS);
-      await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
+      await plane.cluster.patchIngress('common', {
+        apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } },
+      });
       await retry('fixed again');
       await waitUntilReady();
       await replaceManifest(node1, text);
@@ -339,7 +347,7 @@ describe('failures on nodes', {
     await plane.cluster.setSecret('ingress', plane.createMaterial('sixth'));
     rotator = await startRotator(plane.kubeconfig, plane.env);
     await waitForCondition('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
-    assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
+    assert.equal((await plane.cluster.readStatus('common')).nodes?.[1]?.phase, 'Unreachable');
     assert.deepEqual([await readPids(node1), await plane.readNodeCa(node1)], [before, ca]);
     assert.deepEqual(await plane.cluster.readSecretData('shop'), served);
     await node2.start();

@@ -28,7 +28,7 @@ describe('a rotator whose process is killed', {
     plane = await startControlPlane({ count: 2, standIn: true });
     [node1, node2] = plane.plane.nodes as [TestNode, TestNode];
     await start();
-    await plane.cluster.apply('common', plane.spec());
+    await plane.cluster.createIngress('common', plane.spec());
     await waitUntilReady();
   });
   after(async () => {
@@ -44,9 +44,9 @@ describe('a rotator whose process is killed', {
     waitFor(
       'Ready',
       async () => {
-        const condition = await plane.cluster.condition('common', 'Ready');
+        const condition = await plane.cluster.readCondition('common', 'Ready');
         if (condition === 'True Rotated') return true;
-        throw new Error(`${condition}: ${JSON.stringify(await plane.cluster.status('common'))}`);
+        throw new Error(`${condition}: ${JSON.stringify(await plane.cluster.readStatus('common'))}`);
       },
       WAIT_OPTIONS,
     );
@@ -123,7 +123,7 @@ describe('a rotator whose process is killed', {
       assert.equal(await plane.fetchFromNode(node, '/loaded-ca'), await plane.readNodeCa(node));
     }
     assert.deepEqual(
-      (await plane.cluster.status('common')).nodes?.map(({ phase }) => phase),
+      (await plane.cluster.readStatus('common')).nodes?.map(({ phase }) => phase),
       ['Done', 'Done'],
     );
   });
@@ -133,7 +133,7 @@ describe('a rotator whose process is killed', {
     const before = await readPids();
     await plane.cluster.setSecret('ingress', next);
     await killAfter('node-1 write');
-    await plane.cluster.change('common', { apiServerOIDC: { enabled: false } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { enabled: false } });
     await start();
     await waitFor(
       'the journal to go',
@@ -144,7 +144,7 @@ describe('a rotator whose process is killed', {
     const currentPids = await readPids();
     assert.notEqual(currentPids[0], before[0], 'it was written, so it was restarted');
     assert.equal(currentPids[1], before[1], 'no other was begun');
-    await plane.cluster.change('common', { apiServerOIDC: { enabled: true } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { enabled: true } });
     await waitFor(
       'the other',
       async () => (await plane.readNodeCa(node2)).startsWith(next['ca.crt'].trim()),
@@ -160,7 +160,7 @@ describe('a rotator whose process is killed', {
     await start();
     await waitFor(
       'it to be known as away',
-      async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Unreachable',
+      async () => (await plane.cluster.readStatus('common')).nodes?.[0]?.phase === 'Unreachable',
       WAIT_OPTIONS,
     );
     await plane.cluster.removeIngress('common');

@@ -34,8 +34,8 @@ describe("a control plane whose only API server is the rotator's own", {
     waitFor(
       expected,
       async () => {
-        const condition = await plane.cluster.condition('common', 'Ready');
-        const { conditions } = await plane.cluster.status('common');
+        const condition = await plane.cluster.readCondition('common', 'Ready');
+        const { conditions } = await plane.cluster.readStatus('common');
         const actualMessage = conditions.find(({ type }) => type === 'Ready')?.message ?? '';
         if (condition === expected && message.test(actualMessage)) return true;
         throw new Error(`${condition}: ${actualMessage}`);
@@ -46,7 +46,7 @@ describe("a control plane whose only API server is the rotator's own", {
   const isServed = async (crt: string) => (await plane.cluster.readSecretData('dex'))?.['tls.crt'] === crt;
 
   test('is not restarted unless downtime is allowed', async () => {
-    await plane.cluster.apply('common', plane.spec());
+    await plane.cluster.createIngress('common', plane.spec());
     await waitForReady('True Rotated');
     const before = await pid();
     await plane.cluster.setSecret('ingress', plane.createMaterial('second'));
@@ -71,9 +71,9 @@ describe("a control plane whose only API server is the rotator's own", {
     const allow = await waitForDowntimeRefusal();
     assert.match(await shell(`${allow} --dry-run=server -o yaml`), /allowDowntime: true/u);
 
-    await cluster.change('common', { apiServerOIDC: { apiServer: { serverName: 'elsewhere' } } });
+    await cluster.patchIngress('common', { apiServerOIDC: { apiServer: { serverName: 'elsewhere' } } });
     await waitForDegraded('APIServerNameWrong', /not for elsewhere .* but for .*kubernetes\.default\.svc/u);
-    await cluster.change('common', { apiServerOIDC: { apiServer: null } });
+    await cluster.patchIngress('common', { apiServerOIDC: { apiServer: null } });
 
     await cluster.setSecret('colonnade', { known_hosts: '# none' }, 'tls-rotator-known-hosts');
     const pin = await waitForDegraded('HostKeyRefused', /no host key/u);
@@ -109,7 +109,7 @@ describe("a control plane whose only API server is the rotator's own", {
     const next = plane.createMaterial('third');
     const logOffset = rotator.log().length;
     await plane.cluster.setSecret('ingress', next);
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { allowDowntime: true } } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { allowDowntime: true } } });
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);
     await waitForReady('True Rotated');
     assert.notEqual(await pid(), before);
@@ -148,7 +148,7 @@ describe("a control plane whose only API server is the rotator's own", {
   });
 
   test("keeps the served certificate's CA, even if a new source is reverted halfway", async () => {
-    await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
     const settled = plane.createMaterial('fourth');
     await plane.cluster.setSecret('ingress', settled);
     const hasOnlySettledCa = (ca: string) =>

@@ -54,7 +54,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     rotator = resources.use(
       await startRotator(await writeRestrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
     );
-    await cluster.apply('common', { ...SPEC, namespaces: ['shop'], deletionPolicy: 'Delete' });
+    await cluster.createIngress('common', { ...SPEC, namespaces: ['shop'], deletionPolicy: 'Delete' });
   });
   after(() => resources.disposeAsync());
 
@@ -154,7 +154,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       'SourceUnconfirmed',
       /does not name wiki\.test,.* is not this certificate's fingerprint/u,
     );
-    assert.equal((await cluster.status('common')).targets?.updated, 0);
+    assert.equal((await cluster.readStatus('common')).targets?.updated, 0);
     const printed = `$(openssl x509 -noout -fingerprint -sha256 -in ${late.certFile})`;
     await shell(`kubectl annotate ingresstls common "tls.dropapp.ru/confirm=${printed}" --overwrite`);
     await waitForDegraded(
@@ -174,7 +174,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   test('a namespace that becomes a target later keeps its other hosts until the source is confirmed', async () => {
     const blogCert = createTestCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
     await cluster.createSecret('blog', { 'tls.crt': blogCert.cert, 'tls.key': blogCert.key });
-    await cluster.change('common', { namespaces: ['blog', 'shop'] });
+    await cluster.patchIngress('common', { namespaces: ['blog', 'shop'] });
     const message = await waitForDegraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
     await cluster.waitForCondition('common', 'Ready', 'False SourceUnconfirmed');
     assert.equal((await cluster.readSecretData('blog'))?.['tls.crt'], blogCert.cert);
@@ -191,7 +191,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await waitForTargets('blog', 'colonnade', 'default', 'shop');
     for (const name of ['shop', 'kube-public']) await label(name, { tls: 'shared' });
     const matchExpressions = [{ key: 'stage', operator: 'NotIn', values: ['test'] }];
-    await cluster.change('common', {
+    await cluster.patchIngress('common', {
       namespaces: null,
       namespaceSelector: { matchLabels: { tls: 'shared' }, matchExpressions },
     });
@@ -214,7 +214,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await shell(
       "kubectl -n shop create ingress web --rule='shop.test/*=web:80,tls=ingress-tls' --rule='own.test/*=web:80,tls=own'",
     );
-    await cluster.change('common', { verify: { port, graceSeconds: 1 } });
+    await cluster.patchIngress('common', { verify: { port, graceSeconds: 1 } });
     await cluster.waitForCondition('common', 'Served', 'Unknown HostsUnreachable', /no address/u);
     const status = { loadBalancer: { ingress: [{ ip: '127.0.0.1' }] } };
     await cluster.merge('/apis/networking.k8s.io/v1/namespaces/shop/ingresses/web/status', { status });
@@ -237,8 +237,8 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       address: '127.0.0.1',
       fingerprint: getFingerprint(cert),
     };
-    assert.deepEqual((await cluster.status('common')).served?.hosts, [host]);
-    await cluster.change('common', { verify: { enabled: false } });
+    assert.deepEqual((await cluster.readStatus('common')).served?.hosts, [host]);
+    await cluster.patchIngress('common', { verify: { enabled: false } });
     await cluster.waitForCondition('common', 'Served', 'Unknown NotChecked');
   });
 
@@ -307,7 +307,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('a conflict names the older IngressTLS, and kubectl shows its count', async () => {
-    await cluster.apply('younger', { ...SPEC, namespaces: ['shop', 'blog'] });
+    await cluster.createIngress('younger', { ...SPEC, namespaces: ['shop', 'blog'] });
     await cluster.waitForCondition(
       'younger',
       'Ready',
@@ -325,7 +325,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   test('the uninstall steps leave only retained Secrets, even if the rotator was removed first', async () => {
     const [uninstall = 'false', release = 'false'] = findCodeBlocks('## Uninstall');
     await shell(uninstall.split('\n')[0] ?? 'false');
-    await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
+    await cluster.createIngress('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
     await cluster.waitForCondition('left', 'Ready', 'True Rotated');
     await rotator[Symbol.asyncDispose]();
     // No pillar-api runs here, so only the cluster's steps apply.

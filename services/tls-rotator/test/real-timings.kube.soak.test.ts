@@ -19,7 +19,7 @@ describe('a rotation with the timings of a real cluster', {
     });
     const { nodes } = plane.plane;
     const next = plane.createMaterial('second');
-    await plane.cluster.apply('common', plane.spec({ restart: {} }));
+    await plane.cluster.createIngress('common', plane.spec({ restart: {} }));
     await plane.cluster.setSecret('ingress', next);
     let maxDown = 0;
     const restartedNodes = new Set<string>();
@@ -29,7 +29,7 @@ describe('a rotation with the timings of a real cluster', {
         const readiness = await Promise.all(nodes.map((node) => plane.isReady(node)));
         maxDown = Math.max(maxDown, readiness.filter((ready) => !ready).length);
         for (const { name } of nodes.filter((_, index) => !readiness[index])) restartedNodes.add(name);
-        const status = await plane.cluster.status('common').catch(() => undefined);
+        const status = await plane.cluster.readStatus('common').catch(() => undefined);
         const ready = status?.conditions.find(({ type }) => type === 'Ready');
         const served = await plane.cluster.readSecretData('dex').catch(() => undefined);
         return ready?.status === 'True' && served?.['tls.crt'] === next['tls.crt'];

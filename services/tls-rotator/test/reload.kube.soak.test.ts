@@ -65,7 +65,7 @@ describe('API servers that reload their authentication configuration', {
   test('get the new CA alongside the old one, without a restart', async () => {
     await waitUntilFreshTokensAccepted(plane);
     const before = await readPids();
-    await plane.cluster.apply('common', plane.spec(buildReloadSpec()));
+    await plane.cluster.createIngress('common', plane.spec(buildReloadSpec()));
     await waitForCondition('Ready', 'True Rotated');
     const next = plane.createMaterial('second');
     await rotateTo(plane, next);
@@ -101,7 +101,7 @@ describe('API servers that reload their authentication configuration', {
       readNodeConfig(node2),
       readPids(),
     ]);
-    await plane.cluster.change('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 5 }) });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 5 }) });
     await waitForCondition('Ready', 'True Rotated');
     const served = await plane.cluster.readSecretData('dex');
     breakIssuer();
@@ -112,14 +112,14 @@ describe('API servers that reload their authentication configuration', {
     assert.equal(await readNodeConfig(node2), otherConfig);
     assert.deepEqual(await readPids(), running);
     assert.deepEqual(await plane.cluster.readSecretData('dex'), served);
-    const { nodes: rows } = await plane.cluster.status('common');
+    const { nodes: rows } = await plane.cluster.readStatus('common');
     assert.deepEqual(
       rows?.map(({ phase }) => phase),
       ['RolledBack', 'Pending'],
     );
     // Change the source first. Changing only the spec would retry the rejected source with the longer timeout.
     await plane.cluster.setSecret('ingress', plane.createMaterial('after that'));
-    await plane.cluster.change('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 180 }) });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: buildReloadSpec({ timeoutSeconds: 180 }) });
     await repairIssuer();
     await waitForCondition('Ready', 'True Rotated');
     assert.deepEqual(await readPids(), running);
@@ -131,7 +131,7 @@ describe('API servers that reload their authentication configuration', {
     await plane.cluster.setSecret('ingress', plane.createMaterial('rejected again'));
     await waitFor(
       'the first to wait',
-      async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Reloading',
+      async () => (await plane.cluster.readStatus('common')).nodes?.[0]?.phase === 'Reloading',
       WAIT_OPTIONS,
     );
     const refused = await readNodeConfig(node1);
@@ -160,7 +160,9 @@ describe('API servers that reload their authentication configuration', {
       /^node-1: reload: .*is not allowed to read \/metrics/u,
     );
     assert.deepEqual(await Promise.all(nodes().map(readNodeConfig)), before);
-    await plane.cluster.change('common', { apiServerOIDC: buildReloadSpec({ restartWithoutMetric: true }) });
+    await plane.cluster.patchIngress('common', {
+      apiServerOIDC: buildReloadSpec({ restartWithoutMetric: true }),
+    });
     await waitForCondition('Ready', 'True Rotated');
     const currentPids = await readPids();
     assert.ok(currentPids.every((pid, i) => pid !== running[i]));

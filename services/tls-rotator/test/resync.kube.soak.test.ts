@@ -89,7 +89,7 @@ describe('a rotator on a real API server that logs its requests', {
     await using rotator = await startRotator(await writeRestrictedKubeconfig(kube, dir.path), {
       RESYNC_MS: '100',
     });
-    await cluster.apply('common', {
+    await cluster.createIngress('common', {
       sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' },
       namespaces: ['*'],
       createIfMissing: true,
@@ -105,7 +105,7 @@ describe('a rotator on a real API server that logs its requests', {
     };
     await waitFor(
       'it to be ready',
-      async () => (await cluster.condition('common', 'Ready')) === 'True Rotated',
+      async () => (await cluster.readCondition('common', 'Ready')) === 'True Rotated',
       WAIT_OPTIONS,
     );
     await waitForPasses(20);
@@ -158,7 +158,7 @@ describe('a rotator on a real API server that logs its requests', {
           });
         },
       };
-      return { busy: racingClient, found: counts };
+      return { racingClient, counts };
     };
     const write = async (racingClient: KubeClient) => {
       const existing = toTargetView(await client.request<KubeSecret>('GET', path));
@@ -174,9 +174,9 @@ describe('a rotator on a real API server that logs its requests', {
     };
 
     test('keeps both writes, after a 409 for each race', async () => {
-      const { busy: racingClient, found } = createRacingClient(2);
+      const { racingClient, counts } = createRacingClient(2);
       assert.equal((await write(racingClient)).outcome, 'updated');
-      assert.deepEqual(found, { races: 2, conflicts: 2 });
+      assert.deepEqual(counts, { races: 2, conflicts: 2 });
       assert.deepEqual(await cluster.readSecretData('busy'), {
         'tls.crt': 'ours',
         'tls.key': 'k',
@@ -186,11 +186,11 @@ describe('a rotator on a real API server that logs its requests', {
 
     test('gives up and reports it if the other writer always wins', async () => {
       await cluster.setSecret('busy', { 'tls.crt': 'old' });
-      const { busy: racingClient, found } = createRacingClient(Number.POSITIVE_INFINITY);
+      const { racingClient, counts } = createRacingClient(Number.POSITIVE_INFINITY);
       const result = await write(racingClient);
       assert.equal(result.outcome, 'failed');
       assert.match(result.outcome === 'failed' ? result.reason : '', /409/u);
-      assert.equal(found.conflicts, 4);
+      assert.equal(counts.conflicts, 4);
       assert.equal((await cluster.readSecretData('busy'))?.['tls.crt'], 'old');
     });
   });

@@ -62,9 +62,13 @@ describe('a control plane of three API servers', {
     const before = await readPids();
     const { hostname, port } = new URL(plane.issuer.url);
     const verify = { hosts: [hostname], port: Number(port) };
-    await plane.cluster.apply('common', { ...plane.spec(), verify, apiServerOIDC: { enabled: true } });
+    await plane.cluster.createIngress('common', {
+      ...plane.spec(),
+      verify,
+      apiServerOIDC: { enabled: true },
+    });
     await waitForCondition('Ready', 'True Rotated');
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { minimumWaitSeconds: 1 } } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { minimumWaitSeconds: 1 } } });
     await waitForCondition('Ready', 'True Rotated');
     assert.deepEqual(await readPids(), before);
     for (const node of nodes()) assert.equal(await plane.readNodeCa(node), plane.first['ca.crt']);
@@ -106,7 +110,7 @@ describe('a control plane of three API servers', {
       'every API server is another process',
     );
     await waitUntilFreshTokensAccepted(plane);
-    const status = await plane.cluster.status('common');
+    const status = await plane.cluster.readStatus('common');
     assert.deepEqual(
       status.nodes?.map(({ phase }) => phase),
       ['Done', 'Done', 'Done'],
@@ -122,7 +126,7 @@ describe('a control plane of three API servers', {
 
   test('shows the certificate that each API server and the ingress serve', async () => {
     await waitForCondition('Served', 'True Served');
-    const status = await plane.cluster.status('common');
+    const status = await plane.cluster.readStatus('common');
     const files = await Promise.all(
       nodes().map((node) => readFile(node.file('etc/kubernetes/pki/apiserver.crt'), 'utf8')),
     );
@@ -144,9 +148,9 @@ describe('a control plane of three API servers', {
 
   test('keeps the old CA past its drop time while the ingress serves the old certificate', async () => {
     serve(plane.first);
-    await plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': 'now' });
+    await plane.cluster.annotateIngress('common', { 'tls.dropapp.ru/retry': 'now' });
     await waitForCondition('Served', 'False OtherCertificate');
-    await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
+    await plane.cluster.patchIngress('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
     await waitForCondition('Ready', 'True Rotated');
     for (const node of nodes())
       assert.ok((await plane.readNodeCa(node)).includes(plane.first['ca.crt'].trim()));
@@ -166,7 +170,7 @@ describe('a control plane of three API servers', {
     );
     await waitForCondition('Ready', 'True Rotated');
     await waitUntilFreshTokensAccepted(plane);
-    assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
+    assert.equal((await plane.cluster.readStatus('common')).trust?.dropOldAt, undefined);
   });
 
   test('leaves only the backup and inactive working files on a node', async () => {

@@ -57,9 +57,9 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     waitFor(
       `${name} ${type} ${expected}`,
       async () => {
-        const condition = await cluster.condition(name, type);
+        const condition = await cluster.readCondition(name, type);
         if (condition !== expected)
-          throw new Error(`${condition}: ${JSON.stringify(await cluster.status(name))}`);
+          throw new Error(`${condition}: ${JSON.stringify(await cluster.readStatus(name))}`);
         return true;
       },
       { limitMs: 60_000 },
@@ -86,14 +86,14 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
       { 'tls.crt': 'old', 'tls.key': 'old', extra: 'mine' },
       { type: 'Opaque' },
     );
-    await cluster.apply('common', buildSpec());
+    await cluster.createIngress('common', buildSpec());
     await waitForCondition('common', 'Ready', 'True Rotated');
     const shop = await cluster.readSecretData('shop');
     assert.deepEqual(shop, { 'tls.crt': material['tls.crt'], 'tls.key': material['tls.key'], extra: 'mine' });
     const object = await cluster.readSecret('shop');
     assert.equal(object.type, 'Opaque');
     assert.equal((object.metadata as { annotations?: unknown }).annotations, undefined);
-    const { targets, source } = await cluster.status('common');
+    const { targets, source } = await cluster.readStatus('common');
     // The Secret is missing from default, kube-system, kube-public, kube-node-lease, colonnade and empty.
     assert.equal(targets?.missing, 6);
     assert.equal((targets?.updated ?? 0) + (targets?.unchanged ?? 0), 1);
@@ -109,7 +109,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('creates Secrets with createIfMissing, including in namespaces added later', async () => {
-    await cluster.change('common', { createIfMissing: true });
+    await cluster.patchIngress('common', { createIfMissing: true });
     await waitUntilSynced('empty');
     await cluster.createNamespace('later');
     await waitUntilSynced('later');
@@ -127,7 +127,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await waitFor(
       'the status of this source',
       async () =>
-        (await cluster.status('common')).source?.fingerprint === getFingerprint(material['tls.crt']),
+        (await cluster.readStatus('common')).source?.fingerprint === getFingerprint(material['tls.crt']),
     );
     const namespaces = ['shop', 'empty', 'later', 'default'];
     const before = await readVersions(namespaces);
@@ -161,12 +161,12 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
       await cluster.setSecret('ingress', { ...validMaterial, ...change });
       await waitFor(String(message), async () =>
         message.test(
-          (await cluster.status('common')).conditions.find((condition) => condition.type === 'Ready')
+          (await cluster.readStatus('common')).conditions.find((condition) => condition.type === 'Ready')
             ?.message ?? '',
         ),
       );
-      assert.equal(await cluster.condition('common', 'Ready'), expected);
-      assert.equal((await cluster.condition('common', 'Degraded')).split(' ')[0], 'True');
+      assert.equal(await cluster.readCondition('common', 'Ready'), expected);
+      assert.equal((await cluster.readCondition('common', 'Degraded')).split(' ')[0], 'True');
     }
     await cluster.remove(cluster.secretPath('ingress'));
     await waitForCondition('common', 'Ready', 'False SourceMissing');
@@ -176,7 +176,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.setSecret('ingress', validMaterial);
     await waitForCondition('common', 'Ready', 'True Rotated');
     assert.deepEqual(await readVersions(['shop']), [before]);
-    const output = JSON.stringify(await cluster.status('common')) + JSON.stringify(rotator.log());
+    const output = JSON.stringify(await cluster.readStatus('common')) + JSON.stringify(rotator.log());
     for (const text of [validMaterial['tls.key'], otherMaterial['tls.key']])
       assert.ok(!output.includes(text.slice(40, 80)));
   });
@@ -194,7 +194,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.setSecret('later', { 'tls.crt': 'again' });
     await waitForCondition('common', 'SecretsSynced', 'False Contested');
     assert.equal((await cluster.readSecretData('later'))?.['tls.crt'], 'again');
-    const { targets, failures } = await cluster.status('common');
+    const { targets, failures } = await cluster.readStatus('common');
     assert.equal(targets?.contested, 1);
     assert.equal(failures?.[0]?.namespace, 'later');
     await cluster.setSecret('later', material);
@@ -214,8 +214,8 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.setSecret('ingress', material);
     await waitForCondition('common', 'SecretsSynced', 'False TargetsFailed');
     await waitUntilSynced('shop');
-    await waitFor('both', async () => (await cluster.status('common')).targets?.failed === 2);
-    const { failures = [] } = await cluster.status('common');
+    await waitFor('both', async () => (await cluster.readStatus('common')).targets?.failed === 2);
+    const { failures = [] } = await cluster.readStatus('common');
     assert.match(failures.find((failure) => failure.namespace === 'stone')?.reason ?? '', /immutable/u);
     assert.match(
       failures.find((failure) => failure.namespace === 'full')?.reason ?? '',
@@ -227,9 +227,9 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('gives a Secret to the younger of two claimants only after the older is deleted', async () => {
-    await cluster.apply('younger', buildSpec({ namespaces: ['shop'] }));
+    await cluster.createIngress('younger', buildSpec({ namespaces: ['shop'] }));
     await waitForCondition('younger', 'SecretsSynced', 'False Conflict');
-    assert.equal(await cluster.condition('common', 'Ready'), 'True Rotated');
+    assert.equal(await cluster.readCondition('common', 'Ready'), 'True Rotated');
     await cluster.removeIngress('common');
     await waitForCondition('younger', 'Ready', 'True Rotated');
     assert.ok(await cluster.readSecretData('later'), 'Retain is the default');
@@ -241,7 +241,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     for (const name of ['left', 'right']) await cluster.createNamespace(name);
     await cluster.createNamespace('foreign');
     await cluster.createSecret('foreign', { 'tls.crt': 'x', 'tls.key': 'x' });
-    await cluster.apply(
+    await cluster.createIngress(
       'tidy',
       buildSpec({
         namespaces: ['left', 'right', 'foreign'],
@@ -250,7 +250,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
       }),
     );
     for (const name of ['left', 'right', 'foreign']) await waitUntilSynced(name);
-    await cluster.change('tidy', { namespaces: ['left', 'foreign'] });
+    await cluster.patchIngress('tidy', { namespaces: ['left', 'foreign'] });
     await waitFor(
       'the one that left the list',
       async () => (await cluster.readSecretData('right')) === undefined,
@@ -296,7 +296,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
       },
     });
     await cluster.createNamespace('elsewhere');
-    await cluster.apply('outside', {
+    await cluster.createIngress('outside', {
       ...buildSpec(),
       sourceSecretRef: { namespace: 'elsewhere', name: 'ingress-tls' },
     });
@@ -305,15 +305,15 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('reports a Secret that rbac.yaml does not name instead of waiting for it', async () => {
-    await cluster.apply('unnamed', buildSpec({ secretName: 'unnamed' }));
+    await cluster.createIngress('unnamed', buildSpec({ secretName: 'unnamed' }));
     await waitForCondition('unnamed', 'SecretsSynced', 'False NotPermitted');
-    assert.equal(await cluster.condition('unnamed', 'Degraded'), 'True NotPermitted');
-    const { conditions } = await cluster.status('unnamed');
+    assert.equal(await cluster.readCondition('unnamed', 'Degraded'), 'True NotPermitted');
+    const { conditions } = await cluster.readStatus('unnamed');
     assert.match(
       conditions.find((condition) => condition.type === 'Ready')?.message ?? '',
       /unnamed: .*rbac\.yaml/u,
     );
-    await cluster.change('unnamed', { sourceSecretRef: { namespace: 'ingress', name: 'unnamed' } });
+    await cluster.patchIngress('unnamed', { sourceSecretRef: { namespace: 'ingress', name: 'unnamed' } });
     await waitForCondition('unnamed', 'SecretsSynced', 'False SourceForbidden');
     await cluster.removeIngress('unnamed');
     await waitFor('its end', async () => !(await cluster.hasIngress('unnamed')));
@@ -339,7 +339,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
 
   test('a second replica writes nothing while the first leads, and takes over when it is gone', async () => {
     await using second = await startRotator(await writeRestrictedKubeconfig(kube, dir.path));
-    await cluster.apply('handed', buildSpec({ namespaces: ['shop'] }));
+    await cluster.createIngress('handed', buildSpec({ namespaces: ['shop'] }));
     await waitForCondition('handed', 'Ready', 'True Rotated');
     assert.ok(!second.log().some((entry) => entry.msg === 'target written'));
     await rotator[Symbol.asyncDispose]();

@@ -220,20 +220,20 @@ export function createClusterAdmin(call: KubeCall) {
     },
     readSecret: async (namespace: string, name?: string) =>
       callOrThrow(call, 'GET', secretPath(namespace, name)),
-    apply: (name: string, spec: Json) =>
+    createIngress: (name: string, spec: Json) =>
       callOrThrow(call, 'POST', INGRESS_TLS_PATH, {
         apiVersion: 'tls.dropapp.ru/v1alpha1',
         kind: 'IngressTLS',
         metadata: { name },
         spec,
       }),
-    change: (name: string, spec: Json) => merge(`${INGRESS_TLS_PATH}/${name}`, { spec }),
-    annotate: (name: string, annotations: Json) =>
+    patchIngress: (name: string, spec: Json) => merge(`${INGRESS_TLS_PATH}/${name}`, { spec }),
+    annotateIngress: (name: string, annotations: Json) =>
       merge(`${INGRESS_TLS_PATH}/${name}`, { metadata: { annotations } }),
     remove: (apiPath: string) => call('DELETE', apiPath),
     removeIngress: (name: string) => call('DELETE', `${INGRESS_TLS_PATH}/${name}`),
     hasIngress: async (name: string) => (await call('GET', `${INGRESS_TLS_PATH}/${name}`)).status === 200,
-    async status(
+    async readStatus(
       name: string,
     ): Promise<IngressTlsStatus & { conditions: NonNullable<IngressTlsStatus['conditions']> }> {
       const { status = {} } = (await callOrThrow(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
@@ -247,10 +247,12 @@ export function createClusterAdmin(call: KubeCall) {
      */
     async waitForCondition(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
       const poll = async () => {
-        const condition = (await this.status(name)).conditions.find((candidate) => candidate.type === type);
+        const condition = (await this.readStatus(name)).conditions.find(
+          (candidate) => candidate.type === type,
+        );
         const isMatch =
           `${condition?.status} ${condition?.reason}` === expected && pattern.test(condition?.message ?? '');
-        if (isMatch && (await this.condition(name, type)) === expected) return condition;
+        if (isMatch && (await this.readCondition(name, type)) === expected) return condition;
         throw new Error(JSON.stringify(condition));
       };
       return (await waitFor(`${type} ${expected}`, poll, { limitMs: 240_000, everyMs: 200 })).message;
@@ -270,8 +272,8 @@ export function createClusterAdmin(call: KubeCall) {
       };
       return waitFor(`an Event ${pattern}`, poll, { limitMs: 60_000, everyMs: 200 });
     },
-    async condition(name: string, type: string): Promise<string> {
-      const { conditions, observedGeneration } = await this.status(name);
+    async readCondition(name: string, type: string): Promise<string> {
+      const { conditions, observedGeneration } = await this.readStatus(name);
       const condition = conditions.find((candidate) => candidate.type === type);
       const { metadata } = (await callOrThrow(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
         metadata: { generation: number };

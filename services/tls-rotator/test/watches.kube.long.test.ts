@@ -14,11 +14,11 @@ import { callOrThrow, createClusterAdmin, writeKubeconfig } from './support.ts';
 
 /** A proxy to the API server that can go silent, keeping connections open but forwarding nothing. */
 async function startSilenceableProxy(
-  target: number,
+  targetPort: number,
 ): Promise<AsyncDisposable & { port: number; silence(): void }> {
   const pairs = new Set<[Socket, Socket]>();
   const server: Server = createServer((downstream) => {
-    const upstream = connect(target, '127.0.0.1');
+    const upstream = connect(targetPort, '127.0.0.1');
     const pair: [Socket, Socket] = [downstream, upstream];
     pairs.add(pair);
     downstream.pipe(upstream).pipe(downstream);

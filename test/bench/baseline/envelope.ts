@@ -3,7 +3,7 @@ import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, rand
 /** A minimal encrypted value: a wrapped data key and the ciphertext under that key, in base64. */
 export type Envelope = { aad: string; nonce: string; ct: string; wrapNonce: string; wrapped: string };
 
-const TAG = { authTagLength: 16 };
+const GCM_OPTIONS = { authTagLength: 16 };
 
 export function parseKek(base64: string): KeyObject {
   return createSecretKey(Buffer.from(base64, 'base64'));
@@ -29,13 +29,13 @@ export function decryptEnvelope(kek: KeyObject, { aad, nonce, ct, wrapNonce, wra
 }
 
 function encrypt(key: KeyObject, nonce: Buffer, aad: string, plaintext: Buffer): string {
-  const cipher = createCipheriv('aes-256-gcm', key, nonce, TAG).setAAD(Buffer.from(aad));
+  const cipher = createCipheriv('aes-256-gcm', key, nonce, GCM_OPTIONS).setAAD(Buffer.from(aad));
   return Buffer.concat([cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]).toString('base64');
 }
 
 function decrypt(key: KeyObject, nonce: string, aad: string, sealed: string): Buffer {
   const bytes = Buffer.from(sealed, 'base64');
-  const decipher = createDecipheriv('aes-256-gcm', key, Buffer.from(nonce, 'base64'), TAG);
+  const decipher = createDecipheriv('aes-256-gcm', key, Buffer.from(nonce, 'base64'), GCM_OPTIONS);
   decipher.setAAD(Buffer.from(aad)).setAuthTag(bytes.subarray(-16));
   const plaintext = decipher.update(bytes.subarray(0, -16));
   decipher.final();

@@ -50,17 +50,17 @@ export function measureCosts(
     const cpuUsage = before.map(
       ({ name, pid, us }) => [name, (readProcessCpuUs(pid) - us) / STORM.minions] as const,
     );
-    const processor = buildSumRow('processor time a minion', 'µs', cpuUsage);
+    const cpuRow = buildSumRow('processor time a minion', 'µs', cpuUsage);
     if (cache === 'warm') {
       const memory = Object.entries({ ...servers, 'pillar-api': stack.api.pid }).map(
         async ([name, pid]) => [name, await readResidentMiB(pid)] as const,
       );
-      return [processor, buildSumRow('memory', 'MiB', await Promise.all(memory))];
+      return [cpuRow, buildSumRow('memory', 'MiB', await Promise.all(memory))];
     }
     const records = (await readFile(stack.auditLog, 'utf8'))
       .split('\n')
       .filter((line) => line.includes('/bridge/'));
     const recordBytes = Buffer.byteLength(records.join('\n')) / records.length;
-    return [buildRow('time', 's', durationS), processor, buildRow('audit record', 'bytes', recordBytes)];
+    return [buildRow('time', 's', durationS), cpuRow, buildRow('audit record', 'bytes', recordBytes)];
   };
 }

@@ -23,14 +23,14 @@ export const companyFigure: BenchFigure = {
   name: 'company',
   about: '100 services that exchange 200 events a second over NATS and HTTP, compared with bare JetStream',
   async measure(options) {
-    const baseline = await runSteadyLoad({ ...options, large: false }, async (owner) =>
-      createNatsSender(owner, await startBareQueues(owner, SERVICES)),
+    const baseline = await runSteadyLoad({ ...options, large: false }, async (resources) =>
+      createNatsSender(resources, await startBareQueues(resources, SERVICES)),
     );
     if (baseline.failures.length > 0) throw baseline.failures[0];
     const rows: BenchRow[] = [];
     for (const [name, connect] of Object.entries({ NATS: createNatsSender, HTTP: createHttpSender })) {
-      const start = async (owner: AsyncDisposableStack) =>
-        connect(owner, await registerServiceRing(owner.use(await startEventStack()).stack, SERVICES));
+      const start = async (resources: AsyncDisposableStack) =>
+        connect(resources, await registerServiceRing(resources.use(await startEventStack()).stack, SERVICES));
       rows.push(
         ...(await tryMeasure(name, options, async () =>
           buildRows(name, await runSteadyLoad(options, start), baseline),
@@ -43,7 +43,7 @@ export const companyFigure: BenchFigure = {
 
 async function runSteadyLoad(
   { large, repeats, trialMs, report }: BenchOptions,
-  start: (owner: AsyncDisposableStack) => Promise<SendEvent>,
+  start: (resources: AsyncDisposableStack) => Promise<SendEvent>,
 ): Promise<Result> {
   await using resources = new AsyncDisposableStack();
   const send = await start(resources);

@@ -97,30 +97,30 @@ async function measureMinionChange(
   const target = { tgt_type: 'minion', master: MASTER, minion_id: minionId };
   const { pid } = await write.pillar(target, 'own', 'round 0');
   let last = await waitForGeneration(bench, '', 1);
-  const ours: number[] = [];
-  const merges: number[] = [];
-  const hooks: number[] = [];
+  const generationsMs: number[] = [];
+  const mergesMs: number[] = [];
+  const hooksMs: number[] = [];
   for (let round = 1; round <= 2 * options.repeats; round++) {
     await write.update(pid, `round ${round}`);
     last = await waitForGeneration(bench, last.id, 1);
-    ours.push(getDurationMs(last));
-    hooks.push(await fetchHookDurationMs(bench, last.id));
+    generationsMs.push(getDurationMs(last));
+    hooksMs.push(await fetchHookDurationMs(bench, last.id));
     const startMs = performance.now();
     await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
-    merges.push(performance.now() - startMs);
+    mergesMs.push(performance.now() - startMs);
   }
-  const row = computeSpread(ours);
-  const merge = computeSpread(merges);
-  const hook = computeSpread(hooks);
+  const generation = computeSpread(generationsMs);
+  const merge = computeSpread(mergesMs);
+  const hook = computeSpread(hooksMs);
   return [
     {
       what: "generation, one minion's change among 10,000",
       unit: 'ms',
       better: 'lower',
-      ours: row,
+      ours: generation,
       floor: merge,
       floorIs: 'one merge of that minion over the bridge',
-      goal: { text: '≤ 3 × + hooks', met: row.median <= 3 * merge.median + hook.median },
+      goal: { text: '≤ 3 × + hooks', met: generation.median <= 3 * merge.median + hook.median },
       note: `from start to finish, including ${hook.median.toFixed(0)} ms for its hooks`,
     },
   ];
@@ -148,8 +148,8 @@ async function measureRootChange(
   const text = await readPolicyText(bench);
   await using dir = await tempDir('bench-floor');
   const ours: number[] = [];
-  const synced: number[] = [];
-  const bare: number[] = [];
+  const syncedRates: number[] = [];
+  const unsyncedRates: number[] = [];
   let last = '';
   for (let round = 0; round <= Math.min(repeats, 3); round++) {
     const before = (await waitForGeneration(bench, '', last === '' ? 1 : MINIONS)).id;
@@ -160,8 +160,8 @@ async function measureRootChange(
     const unsyncedRate = await measureBareWrites(dir.path, text, false);
     if (round === 0) continue;
     ours.push(MINIONS / (getDurationMs(generation) / 1000));
-    synced.push(syncedRate);
-    bare.push(unsyncedRate);
+    syncedRates.push(syncedRate);
+    unsyncedRates.push(unsyncedRate);
     report(`round ${round}: ${getDurationMs(generation)} ms`);
   }
   const common = { unit: 'minions/s', better: 'higher', ours: computeSpread(ours) } as const;
@@ -170,7 +170,7 @@ async function measureRootChange(
       {
         what: 'generation, a root change for 10,000',
         ...common,
-        floor: computeSpread(synced),
+        floor: computeSpread(syncedRates),
         floorIs: 'a loop that writes, syncs and renames the same files, four at a time',
         reason: ROOT_REASON,
         note: 'two mergers and no hooks. hook-runner has one thread, and shares two cores with the mergers',
@@ -180,7 +180,7 @@ async function measureRootChange(
     {
       what: 'generation, beside unsynced files',
       ...common,
-      floor: computeSpread(bare),
+      floor: computeSpread(unsyncedRates),
       floorIs: 'the same loop without syncing them',
     },
   ];
@@ -194,10 +194,10 @@ async function readPolicyText({ stack }: BenchStack): Promise<string> {
 
 /** @returns minions per second */
 async function measureBareWrites(dir: string, text: string, sync: boolean): Promise<number> {
-  const names = Array.from({ length: MINIONS }, (_, i) => path.join(dir, `m-${i}`));
+  const minionDirs = Array.from({ length: MINIONS }, (_, i) => path.join(dir, `m-${i}`));
   const startMs = performance.now();
-  const work = async () => {
-    for (let base = names.pop(); base !== undefined; base = names.pop()) {
+  const runWorker = async () => {
+    for (let base = minionDirs.pop(); base !== undefined; base = minionDirs.pop()) {
       const next = path.join(base, 'rules.new');
       await mkdir(next, { recursive: true });
       const file = await open(path.join(next, 'pillar.json'), 'wx', 0o600);
@@ -209,6 +209,6 @@ async function measureBareWrites(dir: string, text: string, sync: boolean): Prom
       await rename(next, path.join(base, 'rules'));
     }
   };
-  await Promise.all(Array.from({ length: 4 }, work));
+  await Promise.all(Array.from({ length: 4 }, runWorker));
   return MINIONS / ((performance.now() - startMs) / 1000);
 }

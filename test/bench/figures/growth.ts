@@ -14,7 +14,7 @@ import {
 } from '../support/bench-stack.ts';
 import { readChildrenCpuUs, readProcessCpuUs } from '../support/cpu-time.ts';
 import { computeEstateShape, fillGrowingEstate } from '../support/growing-estate.ts';
-import { type GrowthOperation, prepareOperations } from '../support/growth-operations.ts';
+import { type GrowthOperation, prepareGrowthOperations } from '../support/growth-operations.ts';
 
 const MINIONS = { small: 500, usual: 5000, large: 100_000 };
 /** How much more an operation may grow than its job needs. */
@@ -96,7 +96,7 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
     }
     return { ms: ms / runs };
   };
-  const operations = await prepareOperations(bench, shape);
+  const operations = await prepareGrowthOperations(bench, shape);
   // The background jobs are still catching up with the new estate, which would be charged to the first operations.
   await bench.api.call('GET', '/health');
   const isIdle = async () => {

@@ -31,14 +31,14 @@ export const identityFigure: BenchFigure = {
   about:
     'task identities verified per second (signature and state), compared with bare jose in the same process',
   async measure({ repeats, trialMs }) {
-    await using stack = new AsyncDisposableStack();
-    const { path: dir } = stack.use(await tempDir('bench-identity'));
-    const store = stack.use(await openSqliteStore({ path: path.join(dir, 'estate.sqlite') }));
+    await using resources = new AsyncDisposableStack();
+    const { path: dir } = resources.use(await tempDir('bench-identity'));
+    const store = resources.use(await openSqliteStore({ path: path.join(dir, 'estate.sqlite') }));
     await createTask(store);
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
     const keys = { getIssuer: async () => ISSUER, find: async () => ({ alg: 'EdDSA', publicKey }) as const };
     const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
-    const view = stack.use(await openTaskView());
+    const view = resources.use(await openTaskView());
     const tokens = await Promise.all(Array.from({ length: TOKENS }, () => sign(privateKey)));
     let index = 0;
     const nextToken = () => {

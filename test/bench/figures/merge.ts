@@ -159,7 +159,7 @@ function buildSerialRows(store: BenchStore, { ours, floor }: Results): BenchRow[
     better: 'lower',
     floorIs: `${BASELINE_LABELS[store]}, and one synced publish`,
   } as const;
-  const tail = ours.p99Ms.median / ours.p50Ms.median;
+  const tailRatio = ours.p99Ms.median / ours.p50Ms.median;
   return [
     withRatioGoal(
       {
@@ -176,8 +176,8 @@ function buildSerialRows(store: BenchStore, { ours, floor }: Results): BenchRow[
       what: `merge, ${store}, p99 at 1`,
       ours: ours.p99Ms,
       floor: floor.p99Ms,
-      goal: { text: '≤ 4 × p50', met: tail <= 4 },
-      note: `p99 is ${tail.toFixed(1)} × p50`,
+      goal: { text: '≤ 4 × p50', met: tailRatio <= 4 },
+      note: `p99 is ${tailRatio.toFixed(1)} × p50`,
     },
   ];
 }

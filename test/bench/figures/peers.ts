@@ -37,7 +37,7 @@ const GOAL_MS = 4;
 /** A result within 10% counts as a tie, as in `open`. */
 const TIE_RATIO = 1.1;
 const MONGO_GOAL = 0.7;
-const FLOOR_REPLY_BYTES = 3000;
+const BASELINE_REPLY_BYTES = 3000;
 const WARM_UP_MERGES = 20_000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
@@ -166,7 +166,7 @@ function buildMongoRow({ consecutive }: Timings, vault: PeerModule | undefined):
  * Any process responds slowly after a few idle seconds, so this row's baseline pauses for as long as Colonnade does.
  */
 async function measureAfterPause({ first }: Timings, repeats: number): Promise<BenchRow> {
-  await using baseline = await startMergeBaseline(FLOOR_REPLY_BYTES);
+  await using baseline = await startMergeBaseline(BASELINE_REPLY_BYTES);
   for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.request();
   const medians: number[] = [];
   for (let i = 0; i < repeats; i++) {

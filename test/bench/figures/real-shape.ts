@@ -8,7 +8,7 @@ import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, type Spread } from '../measure.ts';
 import { startBenchStack, warmUpMerges } from '../support/bench-stack.ts';
 import { createGpgKey } from '../support/gpg.ts';
-import { buildTreeMinions, SECRETS, writePillarTree } from '../support/pillar-tree.ts';
+import { buildTreeMinions, SECRET_COUNTS, writePillarTree } from '../support/pillar-tree.ts';
 import { type SaltMaster, setUpSaltMaster } from '../support/salt-master.ts';
 
 const SEED = 1;
@@ -62,7 +62,7 @@ function toRows(timings: Record<'ours' | 'command' | 'sls' | 'files', Spread>, p
   const kib = computeSpread(
     [...pillars.values()].map((pillar) => JSON.stringify(pillar).length / 1024),
   ).median;
-  const what = `Salt's whole compile, ${Math.round(kib)} KiB, ${SECRETS.common + SECRETS.role} secrets`;
+  const what = `Salt's whole compile, ${Math.round(kib)} KiB, ${SECRET_COUNTS.common + SECRET_COUNTS.role} secrets`;
   const note = 'every compile gave the same pillar as the files';
   const row = { unit: 'ms', better: 'lower', ours: timings.ours, note } as const;
   const buildComparisonRow = (name: string, floor: Spread, floorIs: string) => ({

@@ -10,8 +10,8 @@ import { interleaveTrials } from '../measure.ts';
 const FEW_MINIONS = 1000;
 const MANY_MINIONS = 10_000;
 /** The number of entries, of about 100 bytes each, in the shared pillar of a light and a heavy estate. */
-const LIGHT = 20;
-const HEAVY = 500;
+const LIGHT_ENTRIES = 20;
+const HEAVY_ENTRIES = 500;
 const ROLES = 20;
 /** Makes the CLI report its own peak memory. */
 const REPORT_PEAK_MEMORY =
@@ -24,27 +24,27 @@ export const renderFigure: BenchFigure = {
   async measure({ repeats }) {
     await using dir = await tempDir('render');
     const { few, many, heavy } = await interleaveTrials(repeats, {
-      few: prepareTrial(path.join(dir.path, 'few'), FEW_MINIONS, LIGHT),
-      many: prepareTrial(path.join(dir.path, 'many'), MANY_MINIONS, LIGHT),
-      heavy: prepareTrial(path.join(dir.path, 'heavy'), MANY_MINIONS, HEAVY),
+      few: prepareTrial(path.join(dir.path, 'few'), FEW_MINIONS, LIGHT_ENTRIES),
+      many: prepareTrial(path.join(dir.path, 'many'), MANY_MINIONS, LIGHT_ENTRIES),
+      heavy: prepareTrial(path.join(dir.path, 'heavy'), MANY_MINIONS, HEAVY_ENTRIES),
     });
     const time = { unit: 's', better: 'lower' } as const;
     const memory = { unit: 'MiB', better: 'lower' } as const;
-    const light = `${Math.round(many.outputMiB.median)} MiB of output`;
-    const large = `${Math.round(heavy.outputMiB.median)} MiB of output`;
+    const lightLabel = `${Math.round(many.outputMiB.median)} MiB of output`;
+    const heavyLabel = `${Math.round(heavy.outputMiB.median)} MiB of output`;
     return [
       withRatioGoal(
         { ...time, what: 'rendering 10,000 minions', ours: many.s, floor: few.s, floorIs: 'for 1,000' },
         { atMost: MANY_MINIONS / FEW_MINIONS },
       ),
-      { ...time, what: `the same with ${large}`, ours: heavy.s },
+      { ...time, what: `the same with ${heavyLabel}`, ours: heavy.s },
       withRatioGoal(
         {
           ...memory,
-          what: `peak memory with ${large}`,
+          what: `peak memory with ${heavyLabel}`,
           ours: heavy.peakMiB,
           floor: many.peakMiB,
-          floorIs: `with ${light}`,
+          floorIs: `with ${lightLabel}`,
         },
         { atMost: 1.25 },
       ),

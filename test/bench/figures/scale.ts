@@ -1,15 +1,20 @@
 import { type BenchFigure, type BenchRow, tryMeasure } from '../figure.ts';
-import { measureDelivery } from '../scale/delivery.ts';
+import { measureDeliveryScaling } from '../scale/delivery.ts';
 import { measureBusyHooks, measureWaitingHooks } from '../scale/event-hooks.ts';
-import { measureKms, measureMerges, measureReads, measureWrites } from '../scale/requests.ts';
+import {
+  measureKmsScaling,
+  measureMergeScaling,
+  measureReadScaling,
+  measureWriteScaling,
+} from '../scale/requests.ts';
 import { auditFileFigure } from './audit-file.ts';
 
 const MEASUREMENTS: Readonly<Record<string, BenchFigure['measure']>> = {
-  merges: measureMerges,
-  'API reads': measureReads,
-  'API writes': measureWrites,
-  'crypto-kms': measureKms,
-  'event delivery': measureDelivery,
+  merges: measureMergeScaling,
+  'API reads': measureReadScaling,
+  'API writes': measureWriteScaling,
+  'crypto-kms': measureKmsScaling,
+  'event delivery': measureDeliveryScaling,
   'event hooks': measureBusyHooks,
   'event hooks that wait': measureWaitingHooks,
   'one audit-sink': auditFileFigure.measure,

@@ -48,24 +48,24 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
   const baselineTimes: number[] = [];
   const memory: number[] = [];
   const costs: BenchRow[] = [];
-  let cold = { tookS: 0, floorS: 0 };
+  let cold = { durationS: 0, baselineS: 0 };
   for (let round = 0; round <= repeats; round++) {
     const finish =
       mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
-    const tookS = await requestAllPillars(masters);
-    if (finish) costs.push(...(await finish(tookS)));
-    const floorS = await timeBaselineStorm(baseline);
+    const durationS = await requestAllPillars(masters);
+    if (finish) costs.push(...(await finish(durationS)));
+    const baselineS = await timeBaselineStorm(baseline);
     await delay(SETTLE_MS);
     memory.push(await readMergerMemory());
     report(
-      `${mergers} merger(s): ${tookS.toFixed(1)} s, baseline ${floorS.toFixed(1)} s, ${memory.at(-1)?.toFixed(0)} MiB after`,
+      `${mergers} merger(s): ${durationS.toFixed(1)} s, baseline ${baselineS.toFixed(1)} s, ${memory.at(-1)?.toFixed(0)} MiB after`,
     );
     if (round === 0) {
-      cold = { tookS, floorS };
+      cold = { durationS, baselineS };
       continue;
     }
-    times.push(tookS);
-    baselineTimes.push(floorS);
+    times.push(durationS);
+    baselineTimes.push(baselineS);
   }
   // Skip the warm-up round, which fills the caches and the heap.
   const memorySamples = memory.slice(1);
@@ -82,9 +82,9 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
   const coldRow = {
     ...row,
     what: `${what}, empty caches`,
-    ours: computeSpread([cold.tookS]),
+    ours: computeSpread([cold.durationS]),
     reason: COLD_REASON,
-    note: `the first storm after startup; the baseline's first storm took ${cold.floorS.toFixed(1)} s`,
+    note: `the first storm after startup; the baseline's first storm took ${cold.baselineS.toFixed(1)} s`,
   };
   return [
     withRatioGoal(

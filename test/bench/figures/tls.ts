@@ -100,7 +100,7 @@ function buildTargetData(round: number): TargetData {
 function createTrial(client: KubeClient, names: readonly string[], views: Map<string, TargetView>) {
   let writes = 0;
   const noop = () => {};
-  const watcher = {
+  const telemetry = {
     targetMissing: noop,
     targetWritten: () => {
       writes += 1;
@@ -108,7 +108,7 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
     targetFailed: noop,
     targetContested: noop,
   };
-  const sync = createSecretSync(client, watcher, WRITERS);
+  const sync = createSecretSync(client, telemetry, WRITERS);
   return {
     writes: () => writes,
     async sync(data: TargetData): Promise<{ ms: number }> {

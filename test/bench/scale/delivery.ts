@@ -11,7 +11,7 @@ import { measureScaling } from './measure-scaling.ts';
 const SUBSCRIBERS = 48;
 
 /** Measures events from publisher to subscriber, through processes that have the `events` role. */
-export async function measureDelivery(options: BenchOptions): Promise<BenchRow[]> {
+export async function measureDeliveryScaling(options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const { stack } = resources.use(await startEventStack({ ...NO_EVENT_RATE_LIMIT, API_ROLE: 'api' }));
   const instances = await startExtraInstances(resources, stack.api, 4, { API_ROLE: 'events' });

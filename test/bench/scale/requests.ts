@@ -8,7 +8,7 @@ import { measureScaling } from './measure-scaling.ts';
 
 const SECRETS_PER_BATCH = 20;
 
-export async function measureMerges(options: BenchOptions): Promise<BenchRow[]> {
+export async function measureMergeScaling(options: BenchOptions): Promise<BenchRow[]> {
   await using bench = await startBenchStack('sqlite', 4);
   const bridge = bench.connect(await bench.addMaster('m1'), true);
   await fillBenchEstate(bench.api, 'm1');
@@ -21,7 +21,7 @@ export async function measureMerges(options: BenchOptions): Promise<BenchRow[]> 
   });
 }
 
-export async function measureKms(options: BenchOptions): Promise<BenchRow[]> {
+export async function measureKmsScaling(options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const bench = resources.use(await startBenchStack('sqlite'));
   const { bus, open } = await prepareDecryption(bench, SECRETS_PER_BATCH);
@@ -35,11 +35,11 @@ export async function measureKms(options: BenchOptions): Promise<BenchRow[]> {
   });
 }
 
-export function measureReads(options: BenchOptions): Promise<BenchRow[]> {
+export function measureReadScaling(options: BenchOptions): Promise<BenchRow[]> {
   return measureApi(options, { what: 'API reads' }, (api) => api.call('GET', '/collections/role'));
 }
 
-export function measureWrites(options: BenchOptions): Promise<BenchRow[]> {
+export function measureWriteScaling(options: BenchOptions): Promise<BenchRow[]> {
   let writeCount = 0;
   return measureApi(options, { what: 'API writes', isSerial: true }, (api) =>
     createEstateWriter(api).pillar(

@@ -40,14 +40,14 @@ export async function fillPillars(
     const ids = Array.from({ length: end - minion }, (_, i) => getFillerMinionId(minion + i));
     await write(
       store,
-      ids.map((id) => putMinion(master, id)),
+      ids.map((id) => buildMinionMutation(master, id)),
     );
   }
   for (let offset = from; offset < to; offset += BATCH) {
     const numbers = Array.from({ length: Math.min(BATCH, to - offset) }, (_, i) => offset + i);
     await write(
       store,
-      numbers.map((index) => createPillar(master, index)),
+      numbers.map((index) => buildPillarMutation(master, index)),
     );
     if (offset + BATCH < nextReportAt) continue;
     nextReportAt += step;
@@ -63,7 +63,7 @@ async function write(store: EstateStore, mutations: readonly Mutation[]): Promis
   await store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
 }
 
-function putMinion(master: string, id: string): Mutation {
+function buildMinionMutation(master: string, id: string): Mutation {
   return {
     kind: 'minion.put',
     expect: 'absent',
@@ -71,7 +71,7 @@ function putMinion(master: string, id: string): Mutation {
   };
 }
 
-function createPillar(master: string, index: number): Mutation {
+function buildPillarMutation(master: string, index: number): Mutation {
   const tgtId = getFillerMinionId(Math.floor(index / PILLARS_PER_MINION));
   const record = {
     pid: randomUUID(),

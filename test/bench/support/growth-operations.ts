@@ -24,7 +24,7 @@ const IF_EXISTS = { 'if-match': '*' };
 const IF_ABSENT = { 'if-none-match': '*' };
 
 /** Protects the collection `prod`, and returns the operations in the order in which they must run. */
-export async function prepareOperations(
+export async function prepareGrowthOperations(
   { api, stack }: BenchStack,
   shape: EstateShape,
 ): Promise<GrowthOperation[]> {

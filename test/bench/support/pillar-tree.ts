@@ -14,7 +14,7 @@ const GROUPS = ['ops', 'dev', 'dba', 'audit', 'backup'];
 const LETTERS = [...'abcdefghijklmnopqrstuvwxyz'];
 const BASE64 = [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'];
 /** The number of gpg values per minion. */
-export const SECRETS = { common: 8, role: 12 };
+export const SECRET_COUNTS = { common: 8, role: 12 };
 /** These counts make a minion's pillar 100 KiB as JSON. */
 const COUNTS = { users: 60, packages: 150, networks: 40, checks: 80, settings: 60, services: 36 };
 
@@ -100,11 +100,11 @@ export async function writePillarTree(dir: string, seed: number, gpg: GpgKey): P
     'packages.sls': PACKAGES,
     'network.sls': NETWORK,
     ...buildDataFiles(random),
-    'credentials.sls': await buildSecretsFile(random, gpg, 'credentials', SECRETS.common),
+    'credentials.sls': await buildSecretsFile(random, gpg, 'credentials', SECRET_COUNTS.common),
   };
   for (const role of ROLES) {
     files[`roles/${role}.sls`] = renderRoleSls(role);
-    files[`roles/${role}_secrets.sls`] = await buildSecretsFile(random, gpg, role, SECRETS.role);
+    files[`roles/${role}_secrets.sls`] = await buildSecretsFile(random, gpg, role, SECRET_COUNTS.role);
   }
   for (const [name, text] of Object.entries(files)) {
     await mkdir(path.dirname(path.join(dir, name)), { recursive: true });

@@ -100,7 +100,7 @@ function buildRequestsForPolicy(text: string): AuditAttributes[] {
   const resources = unique(groupResources.flatMap((entry) => entry.resources));
   const apiGroups = unique(groupResources.map((entry) => entry.group));
   const people = [...users.map((name) => ({ name, groups: [] })), { name: 'x', groups: ['system:nodes'] }];
-  const objects = people.flatMap((user) =>
+  const resourceRequests = people.flatMap((user) =>
     verbs.flatMap((verb) =>
       resources.flatMap((resourcePath) =>
         ['', 'apps', ...apiGroups.slice(-2)].flatMap((apiGroup) =>
@@ -124,7 +124,7 @@ function buildRequestsForPolicy(text: string): AuditAttributes[] {
   );
   const urls = ['/healthz', '/healthz/etcd', '/version', '/version/', '/swagger.json', '/metrics'];
   const empty = { apiGroup: '', resource: '', subresource: '', namespace: '', name: '', isResource: false };
-  return [...objects, ...urls.map((url) => ({ user: people[0], verb: 'get', ...empty, path: url }))];
+  return [...resourceRequests, ...urls.map((url) => ({ user: people[0], verb: 'get', ...empty, path: url }))];
 }
 
 function toLine({ policy, requests }: Case): string {

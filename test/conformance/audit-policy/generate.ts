@@ -33,7 +33,7 @@ const YAML_BAD = [
   '!!binary YQ==',
   '!!float 3',
 ];
-const NAMES = ['foo', 'Level', 'rule', 'users ', 'metadata', 'namespace', 'RULES', 'x.y', ''];
+const UNKNOWN_KEYS = ['foo', 'Level', 'rule', 'users ', 'metadata', 'namespace', 'RULES', 'x.y', ''];
 
 /** Generates a policy in JSON or YAML. Most are well formed, and many contain an error or two. */
 export function generatePolicy(random: Random): string {
@@ -193,7 +193,7 @@ function injectBadKeys(context: GeneratorContext, entries: [string, DocumentTree
   const { random } = context;
   const result = [...entries];
   const insert = (entry: [string, DocumentTree]) => result.splice(random.below(result.length + 1), 0, entry);
-  if (shouldInjectFault(context)) insert([random.pick(NAMES), generateBadValue(context)]);
+  if (shouldInjectFault(context)) insert([random.pick(UNKNOWN_KEYS), generateBadValue(context)]);
   if (shouldInjectFault(context) && entries.length > 0)
     insert([random.pick(entries)[0], generateBadValue(context)]);
   if (shouldInjectFault(context) && entries.length > 1)

@@ -99,13 +99,13 @@ const uniquePairs = fc.uniqueArray(fc.tuple(key, leaf), {
   selector: ([name]) => name.replaceAll(/["']/g, ''),
 });
 const pairsWithDuplicates = fc.array(fc.tuple(key, leaf), { maxLength: 4 });
-const anchor = fc.constantFrom('*m0', '*m0', '*m0', '*m1', '*m1', '*m2', '*m3');
+const alias = fc.constantFrom('*m0', '*m0', '*m0', '*m1', '*m1', '*m2', '*m3');
 const merge = fc.oneof(
-  { weight: 12, arbitrary: anchor },
+  { weight: 12, arbitrary: alias },
   {
     weight: 6,
     arbitrary: fc
-      .uniqueArray(fc.oneof(anchor, fc.constantFrom('{z: 1}', '{a: 5}')), { maxLength: 3 })
+      .uniqueArray(fc.oneof(alias, fc.constantFrom('{z: 1}', '{a: 5}')), { maxLength: 3 })
       .map((sources) => `[${sources.join(', ')}]`),
   },
   { weight: 1, arbitrary: fc.constantFrom('{a: 7, q: 8}', '*s', 'x', '~', '[x]', '"*m0"') },

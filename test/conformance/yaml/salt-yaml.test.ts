@@ -14,7 +14,7 @@ import { fuzzedDocument, mergeDocument, scalarDocument } from './generate.ts';
 const skip = await skipWithoutSalt();
 
 const SCRIPT = path.join(import.meta.dirname, 'salt_yaml.py');
-const REQUIREMENTS = path.join(import.meta.dirname, '..', '..', 'salt');
+const REQUIREMENTS_DIR = path.join(import.meta.dirname, '..', '..', 'salt');
 
 for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
   describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, { skip }, () => {
@@ -47,7 +47,7 @@ async function compare(version: string, documents: readonly string[]): Promise<v
   const saltResults = await parseWithSalt(version, documents);
   const counts = { value: 0, refused: 0 };
   for (const [index, document] of documents.entries()) {
-    const actual = read(document);
+    const actual = parseLocally(document);
     const expected = saltResults[index] ?? '';
     counts[actual.startsWith('value ') ? 'value' : 'refused'] += 1;
     // The README lists the flow collections that the two parsers treat differently.
@@ -67,7 +67,7 @@ async function compareFuzzed(version: string, documents: readonly string[]): Pro
   const saltResults = await parseWithSalt(version, documents);
   let acceptedByBoth = 0;
   for (const [index, document] of documents.entries()) {
-    const actual = read(document);
+    const actual = parseLocally(document);
     const expected = saltResults[index] ?? '';
     if (expected === 'unfit cycle') assert.match(actual, /^refused /u, describeCase(document));
     if (!actual.startsWith('value ') || !expected.startsWith('value ')) continue;
@@ -77,7 +77,7 @@ async function compareFuzzed(version: string, documents: readonly string[]): Pro
   assert.ok(acceptedByBoth > documents.length / 20, `only ${acceptedByBoth} documents were read by both`);
 }
 
-function read(document: string): string {
+function parseLocally(document: string): string {
   try {
     return `value ${stringifyCanonical(valueFromSaltYaml(document))}`;
   } catch (error) {
@@ -90,7 +90,7 @@ function read(document: string): string {
 async function parseWithSalt(version: string, documents: readonly string[]): Promise<string[]> {
   const python = await ensureVenv(
     `salt-${version}`,
-    await readRequirements(path.join(REQUIREMENTS, `requirements-${version}.txt`)),
+    await readRequirements(path.join(REQUIREMENTS_DIR, `requirements-${version}.txt`)),
   );
   const child = spawn(python, ['-I', SCRIPT], { stdio: ['pipe', 'pipe', 'inherit'] });
   child.stdin.end(documents.map((document) => `${JSON.stringify(document)}\n`).join(''));

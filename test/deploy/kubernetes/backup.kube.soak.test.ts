@@ -16,7 +16,7 @@ import { type KubeSite, openKubeSite } from './site.ts';
 const skip = await skipWithoutCluster();
 const SMALL = { size: 'small', exchange: true };
 const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
-const HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/hook-runner/ran';
+const COUNT_HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/hook-runner/ran';
 
 describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -88,7 +88,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     ({ key } = await post(token, '/identity/enrol', { secret: 'a'.repeat(64) }));
     assert.equal(await receive(), 'first');
     await site.retryCommand(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
-    await site.retryCommand(`${HOOK_RUNS} | grep 2`);
+    await site.retryCommand(`${COUNT_HOOK_RUNS} | grep 2`);
     assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
   });
 
@@ -187,7 +187,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);
     await site.run('colonnade pillar create third --root --value 3');
     assert.deepEqual([await receive(), await receive()], ['second', 'third']);
-    await site.retryCommand(`${HOOK_RUNS} | grep -x 3`);
+    await site.retryCommand(`${COUNT_HOOK_RUNS} | grep -x 3`);
     const log = `${await cluster.findVolumeDir('drill', 'state-audit-sink-0')}/audit-sink/audit.log`;
     await site.retryCommand(`grep third ${log}`);
     // A restore rotates the log.

@@ -9,7 +9,7 @@ import { tempDir } from '../../support/temp.ts';
 import { buildBaseImages, runWithPodman } from '../container-images.ts';
 import { IMAGE_ENV } from './stand-in-images.ts';
 
-const WITHOUT_RELEASE = `podman load --input "$BASES/bases.tar"
+const BUILD_WITHOUT_RELEASE_SCRIPT = `podman load --input "$BASES/bases.tar"
 mkdir -p context/scripts
 echo "require('node:fs').mkdirSync(process.argv[3])" >context/scripts/release.ts
 cp "$DOCKERFILE" context
@@ -17,7 +17,7 @@ build --tag colonnade context
 podman image inspect --format '{{json .Config}}' colonnade >"$OUT/config.json"
 cp -a "$(podman image mount colonnade)" "$OUT/root"`;
 
-const DIGEST = 'tar --create --sort=name --mtime=@0 . | openssl sha256 -r';
+const DIGEST_SCRIPT = 'tar --create --sort=name --mtime=@0 . | openssl sha256 -r';
 
 export type ImageBuild = Omit<OciImage, 'names'> & {
   /** The image's name, whose tag depends only on its contents. */
@@ -33,18 +33,24 @@ export async function buildColonnadeImage(checkout: string, dir: string): Promis
   const release = path.join(dir, config.WorkingDir);
   await mkdir(path.dirname(release), { recursive: true });
   await runCommand(process.execPath, ['scripts/release.ts', '--folder', release], { cwd: checkout });
-  const tag = hash('sha256', base + (await runCommand('sh', ['-c', DIGEST], { cwd: dir }))).slice(0, 12);
+  const tag = hash('sha256', base + (await runCommand('sh', ['-c', DIGEST_SCRIPT], { cwd: dir }))).slice(
+    0,
+    12,
+  );
   return { name: `colonnade:build-${tag}`, release, layers: [path.join(base, 'root'), dir], config };
 }
 
 async function buildWithoutRelease(dockerfile: string): Promise<string> {
   const bases = await buildBaseImages();
-  const key = hash('sha256', WITHOUT_RELEASE + bases + (await readFile(dockerfile, 'utf8'))).slice(0, 16);
+  const key = hash(
+    'sha256',
+    BUILD_WITHOUT_RELEASE_SCRIPT + bases + (await readFile(dockerfile, 'utf8')),
+  ).slice(0, 16);
   const dir = path.join(getToolsCacheDir(process.env), `image-root-${key}`);
   await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the Dockerfile ...');
     await using workDir = await tempDir('build');
-    await runWithPodman(WITHOUT_RELEASE, workDir.path, {
+    await runWithPodman(BUILD_WITHOUT_RELEASE_SCRIPT, workDir.path, {
       BASES: bases,
       DOCKERFILE: dockerfile,
       OUT: partialDir,

@@ -55,21 +55,21 @@ export async function startNodeNetwork(namespace: string): Promise<AsyncDisposab
 /**
  * Connects a new machine to the node.
  * @param dir the cluster's folder
- * @param node the node's network namespace
+ * @param nodeNamespace the node's network namespace
  */
-export async function startOutsideMachine(dir: string, node: string): Promise<OutsideMachine> {
+export async function startOutsideMachine(dir: string, nodeNamespace: string): Promise<OutsideMachine> {
   await using setup = new AsyncDisposableStack();
   let number = 1;
   // A recursive mkdir returns nothing if the folder exists, so no two processes get the same number.
   while (!(await mkdir(path.join(dir, `outside-${number}`), { recursive: true }))) number += 1;
   const etc = path.join(dir, `outside-${number}`);
-  const namespace = `${node}-${number}`;
+  const namespace = `${nodeNamespace}-${number}`;
   const link = `out${number}`;
   const subnet = `10.200.${number}`;
   const address = `198.51.100.${number}`;
   setup.use(await addNamespace(namespace));
   await configure(
-    node,
+    nodeNamespace,
     `link add ${link} up type veth peer name eth0 netns ${namespace}`,
     `address add ${subnet}.1/24 dev ${link}`,
     `route add ${address} dev eth0`,

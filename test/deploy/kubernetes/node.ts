@@ -57,7 +57,7 @@ export type NodeAccess = KubeadmAssets & {
 /** Starts the node, with its files in `dir`. Disposing of `resources` removes it. */
 export async function startNode(dir: string, resources: AsyncDisposableStack): Promise<NodeAccess> {
   const programs = await installNodePrograms();
-  const site = await prepareKubeadmAssets(dir, programs, await buildStandInImages(programs));
+  const assets = await prepareKubeadmAssets(dir, programs, await buildStandInImages(programs));
   const namespace = `ck${process.pid.toString(36)}`;
   const mounts = [
     [await installFromConda('coredns'), '/opt/coredns'],
@@ -67,13 +67,13 @@ export async function startNode(dir: string, resources: AsyncDisposableStack): P
   ] as const;
   resources.use(await startNodeNetwork(namespace));
   const nodeOptions = { name: 'node', address: NODE_ADDRESS, namespace, plugin: PLUGIN, mounts };
-  const node = resources.use(await bootNode(site, nodeOptions));
+  const node = resources.use(await bootNode(assets, nodeOptions));
   await runKubeadm(node, { ...CONTROL_PLANE, first: node });
   const readyCommand = `${KUBECTL} wait --for=condition=Ready node/node || { journalctl -n 4 -u kubelet; false; }`;
   await waitFor('the node', () => node.sh(readyCommand), { limitMs: 300_000, everyMs: 2000 });
   await node.sh(`sh /opt/cluster/add-ons.sh ${NODE_ADDRESS} ${POD_RANGE}`);
   await startControllers(node, namespace, resources);
-  return { ...site, namespace, root: node.file('/') };
+  return { ...assets, namespace, root: node.file('/') };
 }
 
 async function startControllers(

@@ -41,7 +41,7 @@ export type KubeSite = Operator &
     /** Installs, logs in, stores `PASSWORD` and adds the master `salt-east`, whose user may reach Redis a little later. */
     install(overrides?: object): Promise<void>;
     /** Lets the outside machine resolve and reach the Redis and Sentinel pods, which masters need without `outside`. */
-    reachPods(): Promise<void>;
+    allowPodAccess(): Promise<void>;
   };
 
 /** Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace. */
@@ -85,7 +85,7 @@ export async function openKubeSite(cluster: Cluster, namespace: string, commit?:
     login: async () =>
       void (await site.retryCommand(`colonnade login --url ${site.url} <secrets/admin-token`)),
     install: (overrides) => install(site, overrides),
-    reachPods: () => reachPods(operator, machine),
+    allowPodAccess: () => allowPodAccess(operator, machine),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
   return site;
@@ -136,7 +136,7 @@ async function install(site: KubeSite, overrides?: object): Promise<void> {
   await site.apply();
 }
 
-async function reachPods({ run }: Operator, machine: OutsideMachine): Promise<void> {
+async function allowPodAccess({ run }: Operator, machine: OutsideMachine): Promise<void> {
   await machine.joinPodNetwork();
   await run(`kubectl apply -f - <<END
 apiVersion: networking.k8s.io/v1

@@ -13,7 +13,7 @@ import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const AUTOSCALED = ['deployment/pillar-api', 'deployment/pillar-merger', 'statefulset/crypto-kms'];
 const SCALABLE = `${AUTOSCALED.join(' ')} statefulset/hook-runner`;
-const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
+const KEYS_FILE = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
 const buildSmallConfig = ({ range }: KubeSite) => ({
   size: 'small',
@@ -137,7 +137,7 @@ END`);
     await site.run(`kubectl scale ${SCALABLE} --replicas=2`);
     await site.waitUntilReady();
     await waitForPillar(site);
-    await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS}`);
+    await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS_FILE}`);
   });
 
   test('an extra audit-sink says why it does not run, and blocks no eviction', async () => {

@@ -11,7 +11,7 @@ import { tempDir } from '../../support/temp.ts';
 import { buildBaseImages, runWithPodman } from '../container-images.ts';
 
 /** Each image gets only programs that the official one has too. */
-const LAYERS = `podman load --input "$BASES/bases.tar"
+const BUILD_LAYERS_SCRIPT = `podman load --input "$BASES/bases.tar"
 cp -a "$(podman image mount debian:bookworm-slim)" debian
 install -D "$NATS" nats/usr/local/bin/nats-server
 
@@ -59,12 +59,12 @@ export async function buildStandInImages(programs: NodePrograms): Promise<string
     REDIS: await installFromConda('redis'),
     MONGODB: await installFromConda('mongodb7'),
   };
-  const key = hash('sha256', JSON.stringify([LAYERS, IMAGES, sources, programs])).slice(0, 16);
+  const key = hash('sha256', JSON.stringify([BUILD_LAYERS_SCRIPT, IMAGES, sources, programs])).slice(0, 16);
   const dir = path.join(getToolsCacheDir(process.env), `cluster-images-${key}`);
   await installOnce(dir, async (partialDir) => {
     console.error("colonnade: building the cluster's images ...");
     await using workDir = await tempDir('stand-ins');
-    await runWithPodman(LAYERS, workDir.path, sources);
+    await runWithPodman(BUILD_LAYERS_SCRIPT, workDir.path, sources);
     const servers = IMAGES.map(({ name, layers }) => ({
       names: [toFullImageName(name)],
       layers: layers.map((layer) => path.join(workDir.path, layer)),

@@ -14,7 +14,7 @@ import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const RELEASE = RELEASES['0.5'];
 const APPLY_OVERLAY = 'colonnade deploy files out && kubectl apply -k overlay';
-const VOLUMES = "kubectl get pvc -o 'jsonpath={..volumeName}'";
+const LIST_VOLUMES = "kubectl get pvc -o 'jsonpath={..volumeName}'";
 
 /** Returns the first code block under a heading in the release's manual. */
 async function readExample(page: string, heading: string): Promise<string> {
@@ -50,12 +50,12 @@ describe('an installation of 0.5.0 in Kubernetes', {
 colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVERLAY}`);
     await site.retryCommand("colonnade subscription set billing 'pillar.*'");
     await site.waitUntilReady();
-    await site.reachPods();
+    await site.allowPodAccess();
   });
   after(() => resources.disposeAsync());
 
   test("that release's script upgrades it in place, while Salt asks with that release's module", async (t) => {
-    const volumes = await site.run(VOLUMES);
+    const volumes = await site.run(LIST_VOLUMES);
     await runWithSaltTraffic(site, t, async () => {
       await site.useRelease();
       await site.writeSiteConfig({ exchange: true });
@@ -64,7 +64,7 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     });
     const images = await site.run("kubectl get deployments,statefulsets -o 'jsonpath={..image}'");
     assert.deepEqual(new Set(images.match(/colonnade:\S+/gu)), new Set([site.image]));
-    assert.equal(await site.run(VOLUMES), volumes);
+    assert.equal(await site.run(LIST_VOLUMES), volumes);
     assert.equal((await requestPasswordInSalt(site)).password, PASSWORD);
   });
 

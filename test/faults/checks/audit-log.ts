@@ -90,10 +90,10 @@ export async function checkAuditRecords(history: RunHistory, logPath: string): P
   const loggedStages = new Set(
     [...timestampsByRecord.keys()].map((record) => record.split(' ').slice(0, 2).join(' ')),
   );
-  for (const { auditId, stages: promisedStages, what } of history.recorded) {
+  for (const { auditId, stages: promisedStages, description } of history.auditedRequests) {
     for (const stage of promisedStages) {
       if (!loggedStages.has(`${auditId} ${stage}`))
-        recordViolation(history, 'lost record', `${stage} of ${what}, ${auditId}`);
+        recordViolation(history, 'lost record', `${stage} of ${description}, ${auditId}`);
     }
   }
   checkMergeRecords(history, lines);
@@ -117,8 +117,8 @@ function checkMergeRecords(history: RunHistory, lines: readonly AuditLine[]): vo
  * Whether a NATS restart explains a duplicate. After a restart, NATS remembers only the IDs of messages that it still
  * holds, and AUDIT drops messages once they are in the file.
  */
-function isNearNatsRestart({ natsEndedAtMs }: RunHistory, timestamps: readonly number[]): boolean {
+function isNearNatsRestart({ natsStoppedAtMs }: RunHistory, timestamps: readonly number[]): boolean {
   const from = Math.min(...timestamps) - RESEND_WINDOW_MS;
   const to = Math.max(...timestamps) + RESEND_WINDOW_MS;
-  return natsEndedAtMs.some((ms) => ms >= from && ms <= to);
+  return natsStoppedAtMs.some((ms) => ms >= from && ms <= to);
 }

@@ -87,7 +87,7 @@ export async function checkLeaks(
   for (const folder of folders) {
     const { files, leaks } = await scanFolderForSecrets(folder, [canary]);
     total += files;
-    for (const trace of leaks) recordViolation(history, 'leak', trace);
+    for (const leak of leaks) recordViolation(history, 'leak', leak);
   }
   return total;
 }

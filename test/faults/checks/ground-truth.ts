@@ -36,7 +36,7 @@ export async function readGroundTruth(
   history: RunHistory,
   events: readonly StreamedEvent[],
 ): Promise<GroundTruth> {
-  const keysByPid = new Map(history.keyOf);
+  const keysByPid = new Map(history.keysByPid);
   for (const { type, data } of events) {
     const key = type.startsWith('pillar.') ? findRegisterKey(data.pillarenv, data.name) : undefined;
     if (key !== undefined) keysByPid.set(String(data.pid), key);
@@ -79,7 +79,7 @@ async function readVersions(api: ApiClient, pid: string, history: RunHistory): P
     const page = response.value as unknown as { items: ApiVersion[]; next_cursor: string | null };
     for (const { op, value, is_secret, clock } of page.items) {
       const valueId = is_secret
-        ? (history.secretOf.get(pid) ?? UNKNOWN_SECRET)
+        ? (history.secretsByPid.get(pid) ?? UNKNOWN_SECRET)
         : parseValueId(value, undefined);
       if (valueId === undefined) recordViolation(history, 'torn value', `a version of ${pid}`);
       versions.push({ tick: Number(clock), id: op === 'delete' ? ABSENT : (valueId ?? ABSENT), pid, op });

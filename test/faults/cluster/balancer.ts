@@ -35,7 +35,7 @@ export function createBalancer(
 /** Keeps a set of the pillar-api processes that call themselves unfit, as the proxy does. */
 export function watchUnhealthyApis(
   urls: ReadonlyMap<string, string>,
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): ReadonlySet<string> {
   const unhealthyIds = new Set<string>();
   for (const [id, url] of urls) {
@@ -44,7 +44,7 @@ export function watchUnhealthyApis(
       if ((await response.text()).includes('unfit')) unhealthyIds.add(id);
       else unhealthyIds.delete(id);
     };
-    owner.use(startJob({ everyMs: 1000, run }));
+    resources.use(startJob({ everyMs: 1000, run }));
   }
   return unhealthyIds;
 }

@@ -29,16 +29,16 @@ import { provision, REPO_ROOT, startReplicas } from './replicas.ts';
 
 const HOOK_DISK_MB = 64;
 
-/** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `owner` stops them. */
-export async function startCluster(owner: AsyncDisposableStack): Promise<SystemUnderTest> {
-  const dir = owner.use(await tempDir('cluster')).path;
+/** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `resources` stops them. */
+export async function startCluster(resources: AsyncDisposableStack): Promise<SystemUnderTest> {
+  const dir = resources.use(await tempDir('cluster')).path;
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const { nats, redis, servers, leaders, ports, env } = await startServers(dir, secrets, owner);
+  const { nats, redis, servers, leaders, ports, env } = await startServers(dir, secrets, resources);
   await provisionStreams(dir, secrets, nats.urls);
-  const host = owner.use(await createFaultyHost(dir, ports));
+  const host = resources.use(await createFaultyHost(dir, ports));
   const disks = new Map<string, string>();
   for (const id of skipWithoutMount() ? [] : ['hook-runner-1', 'hook-runner-2'])
-    disks.set(id, owner.use(await mountSmallDisk(HOOK_DISK_MB)).path);
+    disks.set(id, resources.use(await mountSmallDisk(HOOK_DISK_MB)).path);
   const buildEnv = (id: string) => ({
     ...env,
     // The first processes are spread over two hosts, so that they outvote the faulty one's clock.
@@ -48,13 +48,13 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<SystemU
     HOOKS_HISTORY_COPY: 'true',
     HOOKS_FAILOVER: id.endsWith('-1') ? 'first' : 'standby',
   });
-  const { replicas, auditLog } = await startReplicas({ dir, secrets, env: buildEnv }, owner);
-  const observer = owner.adopt(await connectNatsObserver(nats.urls), (connection) => connection.close());
+  const { replicas, auditLog } = await startReplicas({ dir, secrets, env: buildEnv }, resources);
+  const observer = resources.adopt(await connectNatsObserver(nats.urls), (connection) => connection.close());
   const links = new Map<string, ProxyLink>();
   const clients = new Map<string, ApiClient>();
   for (const [id, { name, url }] of replicas) {
     if (name !== 'pillar-api') continue;
-    const link = owner.use(await openProxyLink(Number(new URL(url).port)));
+    const link = resources.use(await openProxyLink(Number(new URL(url).port)));
     links.set(`operator-${id}`, link);
     clients.set(
       id,
@@ -64,7 +64,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<SystemU
   const directApi = createApiClient(replicas.get('pillar-api-1')?.url ?? '', secrets.adminToken);
   const unhealthyIds = watchUnhealthyApis(
     new Map([...clients.keys()].map((id) => [id, replicas.get(id)?.url ?? ''])),
-    owner,
+    resources,
   );
   const degradations = listDegradations({ host, replicas, disks, isAvoided: (id) => unhealthyIds.has(id) });
   const parts = new Map([...servers, ...replicas]);
@@ -92,13 +92,13 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<SystemU
       degradations: degradations.map(({ kind, target }) => ({ kind, target })),
     },
     api: createBalancer(clients, unhealthyIds),
-    addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
+    addMaster: async (id) => resources.use(await addMaster(directApi, redis, id)),
     folders: [dir, ...disks.values(), ...serverFolders.filter((folder) => !folder.startsWith(dir))],
   };
 }
 
-async function startServers(dir: string, secrets: InstallationSecrets, owner: AsyncDisposableStack) {
-  const mongo = owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }));
+async function startServers(dir: string, secrets: InstallationSecrets, resources: AsyncDisposableStack) {
+  const mongo = resources.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }));
   const natsConfig = renderNatsConfig({
     host: '127.0.0.1',
     port: -1,
@@ -106,9 +106,9 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
     maxFileBytes: 4 * 1024 ** 3,
     publicKeys: getPublicKeys(secrets.busNkeys),
   });
-  const nats = owner.use(await startNatsCluster(addObserverUser(natsConfig) + SERVER_PING_CONFIG));
+  const nats = resources.use(await startNatsCluster(addObserverUser(natsConfig) + SERVER_PING_CONFIG));
   const merger = `user pillar-merger ${buildMergerAclRules(secrets.redisMergerPassword).join(' ')}`;
-  const redis = owner.use(await startRedisWithSentinels(dir, [merger]));
+  const redis = resources.use(await startRedisWithSentinels(dir, [merger]));
   const kinds = { store: mongo.members, nats: nats.servers, redis: redis.servers, sentinel: redis.sentinels };
   const servers = Object.entries(kinds).flatMap(([kind, group]) =>
     group.map((server, index): [string, RunningServer] => [`${kind}-${index + 1}`, server]),
@@ -124,7 +124,7 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
   const leaders = new Map<string, FindLeader>([
     ['redis', () => findRedisPrimary(redis)],
     ['nats', (excludedServer) => findNatsLeader(nats, excludedServer)],
-    ['store', () => mongo.primary()],
+    ['store', () => mongo.waitForPrimary()],
   ]);
   const listPorts = (group: readonly { url: string }[]) => group.map(({ url }) => Number(new URL(url).port));
   const ports = {
@@ -161,7 +161,7 @@ async function addMaster(api: ApiClient, redis: RedisWithSentinels, id: string) 
   for (const server of redis.servers) await createMasterRedisUser(server, credentials);
   const { redisUser: username, redisPassword: password, master, token } = credentials;
   const sentinels = redis.sentinels.map(({ host, port }) => ({ host, port }));
-  const through = { sentinels, name: redis.name, sentinelPassword: redis.password };
+  const sentinelOptions = { sentinels, name: redis.name, sentinelPassword: redis.password };
   return connectBridge({
     host: '127.0.0.1',
     port: 0,
@@ -169,6 +169,6 @@ async function addMaster(api: ApiClient, redis: RedisWithSentinels, id: string) 
     password,
     master,
     token,
-    sentinelOptions: through,
+    sentinelOptions,
   });
 }

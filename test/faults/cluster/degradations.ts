@@ -34,9 +34,9 @@ export function listDegradations({ host, replicas, disks, isAvoided }: Deps): De
   ): Degradation => ({
     kind: 'partition',
     target,
-    begin: () => host.linksTo(target).map((link) => link.stall()),
+    begin: () => host.getLinksTo(target).map((link) => link.stall()),
     waitUntilAvoided,
-    end: () => host.linksTo(target).map((link) => link.heal()),
+    end: () => host.getLinksTo(target).map((link) => link.heal()),
   });
   return [
     {

@@ -36,8 +36,8 @@ export function resolveReleaseProgram(root: string, name: ProgramName): string {
   return existsSync(bundle) ? bundle : path.join(root, PROGRAMS[name]);
 }
 
-/** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
-export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
+/** Starts two processes of each service, and waits until they are ready. `resources` stops them. */
+export async function startReplicas(options: ReplicaOptions, resources: AsyncDisposableStack) {
   const { dir, secrets, program } = options;
   await mkdir(path.join(dir, 'logs'));
   const auditLog = path.join(dir, 'audit', 'audit.log');
@@ -50,20 +50,20 @@ export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposa
         portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
         logFile: path.join(dir, 'logs', `${id}.log`),
         env: {
-          ...commonEnv(dir, secrets),
+          ...buildCommonEnv(dir, secrets),
           AUDIT_LOG_PATH: auditLog,
           NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
           ...options.env(id),
         },
       });
-      replicas.set(id, owner.use(service));
+      replicas.set(id, resources.use(service));
     }
   }
   await waitUntilReady([...replicas.values()]);
   return { replicas, auditLog };
 }
 
-function commonEnv(dir: string, secrets: InstallationSecrets): Env {
+function buildCommonEnv(dir: string, secrets: InstallationSecrets): Env {
   return {
     OPS_HOST: '127.0.0.1',
     HTTP_HOST: '127.0.0.1',

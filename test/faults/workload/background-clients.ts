@@ -70,11 +70,11 @@ export async function createPublisher(api: ApiClient): Promise<BackgroundClient>
 
 /** Starts the audit webhook's receiver. While its obstacle is raised, it rejects every request with 400. */
 export async function startAuditReceiver(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<BackgroundClient & Obstacle & { url: string }> {
   let isRejecting = false;
   let receivedMs = performance.now();
-  const { url, accepted } = owner.use(
+  const { url, accepted } = resources.use(
     await startFakeWebhook((_ids, response) => {
       // The records are not needed, and a long run has very many.
       accepted.length = 0;

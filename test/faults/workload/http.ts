@@ -66,8 +66,8 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: RunHistory, 
     incrementCount(history.refusals, `http: ${response.status} ${code}`);
     const text =
       JSON.stringify(response.value, (_, value) => (typeof value === 'bigint' ? String(value) : value)) ?? '';
-    for (const trace of findSecretLeaks('an HTTP error', Buffer.from(text), [canary]))
-      recordViolation(history, 'leak', trace);
+    for (const leak of findSecretLeaks('an HTTP error', Buffer.from(text), [canary]))
+      recordViolation(history, 'leak', leak);
     // A temporary fault must be reported as a 503 with Retry-After.
     if (response.status >= 500 && (response.status !== 503 || !response.headers.has('retry-after'))) {
       recordViolation(

@@ -27,7 +27,7 @@ export type MasterOptions = {
   client: number;
   master: string;
   random: Random;
-  ask: RequestPillar;
+  requestPillar: RequestPillar;
   history: RunHistory;
   canary: string;
   stop: AbortSignal;
@@ -56,24 +56,25 @@ export async function runMaster(options: MasterOptions): Promise<void> {
   const { random, stop, master } = options;
   const minions = MINIONS.filter((name) => name.startsWith(`${master}/`));
   while (!stop.aborted) {
-    await requestPillar(options, random.pick(minions));
+    await requestAndRecordPillar(options, random.pick(minions));
     await delay(1 + random.below(options.pauseMs ?? PAUSE_MS), undefined, { signal: stop }).catch(() => {});
   }
 }
 
 /** @returns whether the pillar arrived */
-export async function requestPillar(options: MasterOptions, minion: string): Promise<boolean> {
-  const { history, canary, ask, ttlMs } = options;
+export async function requestAndRecordPillar(options: MasterOptions, minion: string): Promise<boolean> {
+  const { history, canary, requestPillar, ttlMs } = options;
   const minionId = minion.slice(minion.indexOf('/') + 1);
   const call = getCallTime();
-  const reply = await withTimeout(ask({ minionId, pillarenv: 'auto', ttlMs }), ttlMs + GRACE_MS).catch(
-    (error) => {
-      const code = error instanceof ColonnadeError ? error.code : 'internal';
-      incrementCount(history.refusals, `bridge client: ${code}`);
-      if (code === 'internal') recordViolation(history, 'wrong reply', String(error));
-      return undefined;
-    },
-  );
+  const reply = await withTimeout(
+    requestPillar({ minionId, pillarenv: 'auto', ttlMs }),
+    ttlMs + GRACE_MS,
+  ).catch((error) => {
+    const code = error instanceof ColonnadeError ? error.code : 'internal';
+    incrementCount(history.refusals, `bridge client: ${code}`);
+    if (code === 'internal') recordViolation(history, 'wrong reply', String(error));
+    return undefined;
+  });
   const end = getReturnTime();
   recordAttempt(history, `the pillar of ${minion}`, call, reply?.ok === true);
   if (reply === undefined) return false;
@@ -95,8 +96,8 @@ function recordRefusal(
   incrementCount(history.refusals, `bridge: ${code}`);
   if (!RETRYABLE_CODES.has(code))
     recordViolation(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
-  for (const trace of findSecretLeaks('a bridge error', Buffer.from(message), [canary]))
-    recordViolation(history, 'leak', trace);
+  for (const leak of findSecretLeaks('a bridge error', Buffer.from(message), [canary]))
+    recordViolation(history, 'leak', leak);
 }
 
 /** Reads each register's value from a merged pillar. Any name that the minion should not see is a violation. */

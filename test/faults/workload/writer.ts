@@ -83,10 +83,10 @@ function createActions({ client, random, send, history, canary, fixedPids }: Wri
     if (result.outcome !== 'ok' || change.kind === 'read') return;
     // Only the first stage is guaranteed. A write's final record is retried if it cannot be stored, so a kill can lose
     // it.
-    history.recorded.push({
+    history.auditedRequests.push({
       auditId: result.auditId,
       stages: ['RequestReceived'],
-      what: `a write of ${key}`,
+      description: `a write of ${key}`,
     });
   };
 
@@ -104,9 +104,9 @@ function createActions({ client, random, send, history, canary, fixedPids }: Wri
       return 'absent';
     }
     const view = pillar as { pid: string; etag: string; value: Value };
-    history.keyOf.set(view.pid, register.key);
+    history.keysByPid.set(view.pid, register.key);
     if (register.isSecret)
-      return { pid: view.pid, etag: view.etag, id: history.secretOf.get(view.pid) ?? ABSENT };
+      return { pid: view.pid, etag: view.etag, id: history.secretsByPid.get(view.pid) ?? ABSENT };
     const id = parseValueId(view.value, undefined);
     if (id === undefined) {
       recordViolation(history, 'torn value', `a read of ${register.key}`);
@@ -130,8 +130,8 @@ function createActions({ client, random, send, history, canary, fixedPids }: Wri
     }
     const pid = result.outcome === 'ok' ? (result.response.value as { pid: string }).pid : undefined;
     if (pid !== undefined) {
-      history.keyOf.set(pid, register.key);
-      if (isSecret) history.secretOf.set(pid, id);
+      history.keysByPid.set(pid, register.key);
+      if (isSecret) history.secretsByPid.set(pid, id);
     }
     recordOperation(register.key, { ...result, call }, { kind: 'cas', expect: ABSENT, value: id }, pid);
   };
@@ -152,17 +152,17 @@ function createActions({ client, random, send, history, canary, fixedPids }: Wri
   const reveal = async (register: Register, pillar: CurrentPillar): Promise<CurrentPillar | undefined> => {
     const result = await send('POST', `/pillars/${pillar.pid}/reveal`);
     if (result.outcome !== 'ok') return undefined;
-    history.recorded.push({
+    history.auditedRequests.push({
       auditId: result.auditId,
       stages: ['RequestReceived', 'ResponseComplete'],
-      what: `a reveal of ${register.key}`,
+      description: `a reveal of ${register.key}`,
     });
     const id = parseValueId((result.response.value as { value: Value }).value, canary);
     if (id === undefined) {
       recordViolation(history, 'torn value', `a reveal of ${register.key}`);
       return undefined;
     }
-    history.secretOf.set(pillar.pid, id);
+    history.secretsByPid.set(pillar.pid, id);
     recordOperation(register.key, result, { kind: 'read', expect: ABSENT, value: id }, pillar.pid);
     return { ...pillar, id };
   };

@@ -15,11 +15,11 @@ const POLLS_PER_CLOCK_JUMP = 50;
 const MASTER = 'm1';
 
 /** Starts Colonnade and two hosts of one master, which share a clock that the test can advance. */
-async function startServers(owner: AsyncDisposableStack) {
-  const dir = owner.use(await tempDir('fleet')).path;
-  const clock = owner.use(await createFaultyHost(dir, {}));
+async function startServers(resources: AsyncDisposableStack) {
+  const dir = resources.use(await tempDir('fleet')).path;
+  const clock = resources.use(await createFaultyHost(dir, {}));
   const env = { ...clock.env, GENERATION_DEBOUNCE_MS: '50', REQUEST_BUDGET_MS: '30000' };
-  const { api, stack, addMaster } = owner.use(await startTestStack({ env }));
+  const { api, stack, addMaster } = resources.use(await startTestStack({ env }));
   const servers = {
     api,
     apiUrl: stack.api.url,
@@ -27,8 +27,8 @@ async function startServers(owner: AsyncDisposableStack) {
     credentials: await addMaster(MASTER),
   };
   const bridgeKey = stack.secrets.bridgeKey?.publicKey;
-  const plain = owner.use(await startMasterHost(path.join(dir, 'plain'), servers));
-  const sealed = owner.use(await startMasterHost(path.join(dir, 'sealed'), servers, { bridgeKey }));
+  const plain = resources.use(await startMasterHost(path.join(dir, 'plain'), servers));
+  const sealed = resources.use(await startMasterHost(path.join(dir, 'sealed'), servers, { bridgeKey }));
   const hosts = [plain, sealed];
   let aheadS = 0;
   async function advanceClock(seconds: number): Promise<void> {
@@ -40,8 +40,8 @@ async function startServers(owner: AsyncDisposableStack) {
 }
 
 /** Applies each event both to the real servers and to a model, which predicts every minion's pillar. */
-export async function startFleet(owner: AsyncDisposableStack) {
-  const servers = await startServers(owner);
+export async function startFleet(resources: AsyncDisposableStack) {
+  const servers = await startServers(resources);
   const { api, hosts } = servers;
   const pids = await createSites(api);
   const minions = new Map<string, FleetMinion>();
@@ -54,8 +54,8 @@ export async function startFleet(owner: AsyncDisposableStack) {
   }
   return {
     ...servers,
-    story: eventLog,
-    minions: () => [...minions.values()],
+    eventLog,
+    listMinions: () => [...minions.values()],
     /** Starts a minion, or restarts it with these grains and this master. Unless it fails, its pillar must be right. */
     async boot(minion: FleetMinion, { mayBeStale = false } = {}): Promise<Pillar> {
       const { id, site, host } = minion;
@@ -98,7 +98,9 @@ export async function startFleet(owner: AsyncDisposableStack) {
         return true;
       };
       await waitFor('the fleet to settle', isSettled, LONG_WAIT).catch((cause) => {
-        throw new Error([...eventLog.slice(-20), ...hosts.map((host) => host.log())].join('\n'), { cause });
+        throw new Error([...eventLog.slice(-20), ...hosts.map((host) => host.getLog())].join('\n'), {
+          cause,
+        });
       });
     },
   };

@@ -22,7 +22,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   let fleet: Fleet;
   let minionCount = 0;
 
-  const pickMinion = () => random.pick(fleet.minions());
+  const pickMinion = () => random.pick(fleet.listMinions());
   const placeRandomly = (id: string): FleetMinion => ({
     id,
     site: random.pick(SITES),
@@ -33,11 +33,11 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
 
   async function withOutage(part: (typeof PARTS)[number], work: () => Promise<void>): Promise<void> {
     const server = part === 'merger' ? fleet.stack.mergers[0] : fleet.stack[part];
-    fleet.story.push(`${part} stops`);
+    fleet.eventLog.push(`${part} stops`);
     await server?.kill('SIGTERM');
     await work().finally(() => server?.restart());
     await waitUntilBackInService(fleet.stack.api);
-    fleet.story.push(`${part} is back`);
+    fleet.eventLog.push(`${part} is back`);
   }
 
   async function runRandomEvents(steps: number, down?: (typeof PARTS)[number]): Promise<void> {
@@ -86,7 +86,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
 
   test('pillars that were lost in an outage return, although the masters restart', async () => {
     await withOutage('merger', async () => {
-      for (const minion of fleet.minions()) assert.ok((await fleet.boot(minion))._errors);
+      for (const minion of fleet.listMinions()) assert.ok((await fleet.boot(minion))._errors);
       for (const host of fleet.hosts) await host.restart();
     });
     await fleet.settle();

@@ -60,7 +60,7 @@ export async function startMasterHost(
   return {
     name: opts.id,
     inventoryTokenFile: opts.colonnade.inventory_token_file,
-    log: () => log,
+    getLog: () => log,
     acceptKey: (id: string, key: string) =>
       writeFile(path.join(keys, id), `-----BEGIN PUBLIC KEY-----\n${key}\n-----END PUBLIC KEY-----\n`),
     deleteKey: (id: string) => rm(path.join(keys, id)),

@@ -19,11 +19,11 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   skip,
   timeout: 900_000,
 }, async () => {
-  await using owner = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const release = await installRelease(RELEASES['0.5']);
-  const dir = owner.use(await tempDir('fleet-upgrade')).path;
+  const dir = resources.use(await tempDir('fleet-upgrade')).path;
   const storeUrl = `sqlite://${dir}/estate/estate.sqlite`;
-  const { system, replicas, redis, select } = await startInstallation({ dir, release, storeUrl }, owner);
+  const { system, replicas, redis, select } = await startInstallation({ dir, release, storeUrl }, resources);
   const api = system.directApi;
   const credentials = await registerMaster(api, 'm1', []);
   await createMasterRedisUser(redis, credentials);
@@ -34,8 +34,8 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
     redisPort: redis.port,
     credentials,
   };
-  const old = owner.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
-  const current = owner.use(await startMasterHost(path.join(dir, 'new'), servers));
+  const old = resources.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
+  const current = resources.use(await startMasterHost(path.join(dir, 'new'), servers));
   for (const host of [old, current]) await host.acceptKey(host.name, 'key');
   const listProcesses = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
 
@@ -53,6 +53,6 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
       // The first request of each round uses the note from the round before.
       for (const host of [old, current])
         for (const site of [...SITES, 'ber'])
-          assert.equal((await host.connect(host.name, site)).vpn, getSiteSecret(site), host.log());
+          assert.equal((await host.connect(host.name, site)).vpn, getSiteSecret(site), host.getLog());
     }
 });

@@ -28,11 +28,11 @@ describe('the stand-in kubelet', { skip: skipWithoutNodes(), timeout: 300_000 },
   });
   after(() => plane?.[Symbol.asyncDispose]());
 
-  const listeners = () => node.exec('ss', '-Hltn', 'sport = :6443');
+  const readListeners = () => node.exec('ss', '-Hltn', 'sport = :6443');
   const waitForListening = (expected: boolean) =>
     waitFor(
       `listening to be ${expected}`,
-      async () => ((await listeners()) !== '') === expected,
+      async () => ((await readListeners()) !== '') === expected,
       WAIT_OPTIONS,
     );
   const findInLog = async (pattern: RegExp) =>
@@ -44,7 +44,7 @@ describe('the stand-in kubelet', { skip: skipWithoutNodes(), timeout: 300_000 },
   const move = (from: string, to: string) => rename(node.file(from), node.file(to));
 
   test("can bind the API server to the node's address", async () => {
-    assert.ok((await listeners()).includes(`${node.address}:6443`));
+    assert.ok((await readListeners()).includes(`${node.address}:6443`));
   });
 
   test('doubles its back-off, and remembers it until the manifest changes', async () => {

@@ -15,9 +15,9 @@ import { DesiredPods, nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod } f
 
 type RunningPod = { pid: number; started: string; uid: string; graceMs: number; stopping: boolean };
 
-const [manifests = '', state = ''] = process.argv.slice(2);
+const [manifestsDir = '', stateDir = ''] = process.argv.slice(2);
 const TICK_MS = 250;
-const stateFile = path.join(state, 'running.json');
+const stateFile = path.join(stateDir, 'running.json');
 
 /** Containers outlive the kubelet, so take over those that an earlier one started. */
 const running = new Map<string, RunningPod>(readState());
@@ -28,7 +28,7 @@ let scannedAtMs = Number.NEGATIVE_INFINITY;
 
 /** Converts the time since `atMs` to the time that a real kubelet would have waited. */
 function getScaledElapsedMs(atMs: number): number {
-  return (performance.now() - atMs) * Number(readFileSync(path.join(state, 'speed'), 'utf8'));
+  return (performance.now() - atMs) * Number(readFileSync(path.join(stateDir, 'speed'), 'utf8'));
 }
 
 function readState(): [string, RunningPod][] {
@@ -43,7 +43,7 @@ function readState(): [string, RunningPod][] {
 function readManifest(file: string): StaticPod | undefined {
   if (file.startsWith('.')) return undefined;
   try {
-    return parseStaticPod(file, readFileSync(path.join(manifests, file), 'utf8'));
+    return parseStaticPod(file, readFileSync(path.join(manifestsDir, file), 'utf8'));
   } catch (error) {
     console.error(`${file}: ${String(error)}`);
     return undefined;
@@ -51,7 +51,7 @@ function readManifest(file: string): StaticPod | undefined {
 }
 
 function handleManifestChange(file: string): void {
-  if (!existsSync(path.join(manifests, file))) desiredPods.recordRemoval(file);
+  if (!existsSync(path.join(manifestsDir, file))) desiredPods.recordRemoval(file);
   else {
     const pod = readManifest(file);
     if (pod !== undefined) desiredPods.recordWrite(pod);
@@ -61,7 +61,7 @@ function handleManifestChange(file: string): void {
 function scanIfDue(): void {
   if (getScaledElapsedMs(scannedAtMs) < SCAN_MS) return;
   scannedAtMs = performance.now();
-  desiredPods.recordScan(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
+  desiredPods.recordScan(readdirSync(manifestsDir).flatMap((file) => readManifest(file) ?? []));
 }
 
 function backOff(name: string, uid: string): void {
@@ -136,7 +136,7 @@ function sync(): void {
 
 // Resume stopping any pod that was terminating when the previous kubelet exited.
 for (const [name, runningPod] of running) if (runningPod.stopping) stop(name, runningPod);
-watch(manifests, (_event, file) => {
+watch(manifestsDir, (_event, file) => {
   if (file !== null) handleManifestChange(file);
   sync();
 });

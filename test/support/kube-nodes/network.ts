@@ -51,7 +51,7 @@ export function skipWithoutSystemd(): false | string {
 }
 
 /** Creates a bridge with a network namespace for each node. They are removed even if this process is killed. */
-export async function startNetwork(nodes: number): Promise<Network> {
+export async function startNetwork(nodeCount: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const bridge = `cb${tag}`;
   const base = `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`;
@@ -66,7 +66,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
     janitor.defer('ip', 'link', 'del', bridge);
     await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
     await ip('link', 'set', bridge, 'up');
-    for (let number = 1; number <= nodes; number += 1) {
+    for (let number = 1; number <= nodeCount; number += 1) {
       const name = namespace(number);
       const link = getLinkName(number);
       await ip('netns', 'add', name);

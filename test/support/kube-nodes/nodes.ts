@@ -301,13 +301,13 @@ function buildApiserverFlags(address: string, bindToNode: boolean): string[] {
 async function prepareRealApiServer(
   dir: string,
   host: string,
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<string[]> {
   const { etcd, apiserver } = await findKube();
   // The address belongs to this test's network, so the default ports are free.
   const url = `http://${host}:2379`;
   const args = buildEtcdFlags(path.join(dir, 'etcd'), url, host);
-  owner.use(await startChild({ command: etcd, args, logFile: path.join(dir, 'etcd.log') }));
+  resources.use(await startChild({ command: etcd, args, logFile: path.join(dir, 'etcd.log') }));
   return [apiserver, `--etcd-servers=${url}`];
 }
 

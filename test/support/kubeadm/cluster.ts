@@ -33,12 +33,14 @@ export type KubeadmCluster = AsyncDisposable & {
 
 /** Returns the reason to skip tests that need kubeadm nodes, or false if they can run. */
 export async function skipWithoutKubeadm(): Promise<false | string> {
-  const withoutPrograms = () =>
+  const skipWithoutNodePrograms = () =>
     installNodePrograms().then(
       () => false as const,
       (error: Error) => error.message,
     );
-  return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutCgroups() || (await withoutPrograms());
+  return (
+    skipWithoutNodes() || skipWithoutSystemd() || skipWithoutCgroups() || (await skipWithoutNodePrograms())
+  );
 }
 
 /**

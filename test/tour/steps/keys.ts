@@ -20,7 +20,7 @@ export const keysStep: TourStep<TourInstallation> = {
     narrator.say(
       'Now replace the key that encrypts secrets, and block the old one, while a master keeps asking for a pillar that contains secrets.',
     );
-    await using master = await shell.background('ask-pillar shop-1.example --repeat', 'until stopped');
+    await using master = await shell.startInBackground('ask-pillar shop-1.example --repeat', 'until stopped');
     await shell.run('colonnade key rotate pillars', 'pillars-v2');
     await shell.run('colonnade key rewrap pillars --wait', 'Every secret is encrypted with pillars-v2');
     await shell.run('colonnade key min-version pillars 2 --yes');

@@ -38,9 +38,9 @@ type EventFacts = {
 };
 
 /** Limits on client input, so that a record without its bodies always fits in one message. */
-const MAX_TEXT = 2048;
-const MAX_USER_AGENT = 1024;
-const MAX_LIST = 64;
+const MAX_TEXT_CHARS = 2048;
+const MAX_USER_AGENT_CHARS = 1024;
+const MAX_LIST_ITEMS = 64;
 
 /** The NATS payload limit, minus room for the enclosing EventList. */
 export const MAX_EVENT_BYTES = LIMITS.natsPayloadBytes - 1024;
@@ -153,7 +153,7 @@ function completeRef(ref: ObjectRef): ObjectRef {
  * Truncates a string and masks any tokens in it. A client may put a token in a URL or a name, and the token stays valid
  * even if the request is refused.
  */
-function clip(text: string, max = MAX_TEXT): string {
+function clip(text: string, max = MAX_TEXT_CHARS): string {
   return clipText(maskTokens(text), max);
 }
 
@@ -161,19 +161,19 @@ function clip(text: string, max = MAX_TEXT): string {
 function clipUserAgent(userAgent: string): string {
   const text = maskTokens(userAgent);
   return (
-    text.length > MAX_USER_AGENT ? `${text.slice(0, MAX_USER_AGENT)}...TRUNCATED` : text
+    text.length > MAX_USER_AGENT_CHARS ? `${text.slice(0, MAX_USER_AGENT_CHARS)}...TRUNCATED` : text
   ).toWellFormed();
 }
 
 function clipList(texts: readonly string[]): string[] {
-  return texts.slice(0, MAX_LIST).map((text) => clip(text));
+  return texts.slice(0, MAX_LIST_ITEMS).map((text) => clip(text));
 }
 
 function buildAnnotations(
   { floor = true, annotations }: AuditRequest,
   outcome: AuditOutcome | undefined,
 ): Record<string, string> | undefined {
-  const entries = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST);
+  const entries = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST_ITEMS);
   const clipped = entries.map(([key, text]) => [clip(key, 256), clip(text)]);
   const allEntries = floor ? [[AUDIT_FLOOR, 'true'], ...clipped] : clipped;
   return allEntries.length === 0 ? undefined : Object.fromEntries(allEntries);

@@ -46,7 +46,7 @@ export function createAuditTelemetry(logger: Logger, metrics: Metrics): AuditTel
   const failures = metrics.counter('audit_failures_total', 'Audit records not acknowledged', ['stage']);
   const droppedRecords = metrics.counter('audit_dropped_total', 'Audit records dropped', []);
   const waiting = metrics.gauge('audit_waiting', 'Audit records waiting to be sent', []);
-  const refused = metrics.counter(
+  const rejectedRequests = metrics.counter(
     'audit_rejected_total',
     'Requests refused because their audit record could not be stored',
     [],
@@ -80,7 +80,7 @@ export function createAuditTelemetry(logger: Logger, metrics: Metrics): AuditTel
       flow.setQueueLength(count);
     },
     rejected({ auditID, error }) {
-      refused.inc();
+      rejectedRequests.inc();
       logger.error({ auditID, err: error }, 'request refused: its audit record could not be stored');
     },
     policyLoaded({ rules, warnings }) {

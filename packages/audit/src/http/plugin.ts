@@ -145,8 +145,8 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
         }
         const finalPayload = await finishRecord(options, state.record, request, reply, payload);
         if (state.changed.length === 0) return finalPayload;
-        const batch = toAuditRequest(options, request, describe(request), true);
-        await recordChangedObjects(options.auditor, backlog, batch, state.changed.splice(0));
+        const batchRequest = toAuditRequest(options, request, describe(request), true);
+        await recordChangedObjects(options.auditor, backlog, batchRequest, state.changed.splice(0));
         return finalPayload;
       });
     },

@@ -35,14 +35,14 @@ export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: Au
     const byUser = user === undefined ? users.anyValue : lookUpRules(users, user.name);
     const byVerb = lookUpRules(verbs, attributes.verb);
     const byNamespace = isResource ? lookUpRules(namespaces, attributes.namespace) : namespaces.anyValue;
-    const byGroup = isResource ? lookUpRules(apiGroups, attributes.apiGroup) : apiGroups.anyValue;
+    const byApiGroup = isResource ? lookUpRules(apiGroups, attributes.apiGroup) : apiGroups.anyValue;
     const byResource = isResource ? lookUpRules(resources, formatResource(attributes)) : resources.anyValue;
     const byName = isResource ? lookUpRules(names, attributes.name) : names.anyValue;
     for (let word = 0; word < wordCount; word += 1) {
       let bits = getWord(byKind, word) & getWord(byUser, word) & getWord(byVerb, word);
       bits &=
         getWord(byNamespace, word) &
-        getWord(byGroup, word) &
+        getWord(byApiGroup, word) &
         getWord(byResource, word) &
         getWord(byName, word);
       if (bits !== 0) bits &= getGroupBits(groups, user?.groups ?? [], word);

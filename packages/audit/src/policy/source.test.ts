@@ -24,7 +24,7 @@ const request = {
 };
 const getLevel = (source: PolicySource) => source.evaluate(request).level;
 
-async function prepare(level = 'Request') {
+async function createPolicyFixture(level = 'Request') {
   const dir = await tempDir('policy');
   const file = path.join(dir.path, 'policy.yaml');
   await writeFile(file, buildPolicyYaml(level));
@@ -33,15 +33,15 @@ async function prepare(level = 'Request') {
   return {
     file,
     open,
-    watch: telemetry,
-    told: calls,
+    telemetry,
+    calls,
     dir: dir.path,
     [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
   };
 }
 
 test('reloads a file that is changed, replaced or relinked', async () => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   await using source = fixture.open();
   assert.equal(getLevel(source), 'Request');
   await writeFile(fixture.file, buildPolicyYaml('Metadata'));
@@ -62,7 +62,7 @@ test('waits until a file is completely written, even if its first part is a vali
     t.mock.timers.tick(1000);
     await nextTurn();
   };
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   await using source = fixture.open(1000);
   const partialPolicy =
     'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- {level: None, verbs: [watch]}\n';
@@ -73,7 +73,7 @@ test('waits until a file is completely written, even if its first part is a vali
   assert.equal(getLevel(source), 'Request');
   await advanceOneSecond();
   assert.equal(getLevel(source), 'Metadata');
-  const loads = fixture.told.filter(({ method }) => method === 'policyLoaded').map(({ fields }) => fields);
+  const loads = fixture.calls.filter(({ method }) => method === 'policyLoaded').map(({ fields }) => fields);
   assert.deepEqual(
     loads,
     [1, 2].map((rules) => ({ rules, warnings: [] })),
@@ -87,9 +87,9 @@ async function replaceFile(file: string, text: string): Promise<void> {
 }
 
 test('keeps the current policy while the file is invalid or missing', async () => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   await using source = fixture.open();
-  const countRefusals = () => fixture.told.filter(({ method }) => method === 'policyRefused').length;
+  const countRefusals = () => fixture.calls.filter(({ method }) => method === 'policyRefused').length;
   await replaceFile(fixture.file, 'rules: []');
   await waitFor('the refusal', () => countRefusals() === 1);
   assert.equal(getLevel(source), 'Request');
@@ -102,9 +102,9 @@ test('keeps the current policy while the file is invalid or missing', async () =
 });
 
 test('reports an inaccessible file once, and keeps the current policy until the file is valid', async () => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   await using source = fixture.open();
-  const countRefusals = () => fixture.told.filter(({ method }) => method === 'policyRefused').length;
+  const countRefusals = () => fixture.calls.filter(({ method }) => method === 'policyRefused').length;
   await symlink(fixture.file, `${fixture.file}.loop`);
   await rename(`${fixture.file}.loop`, fixture.file);
   await waitFor('the refusal', () => countRefusals() === 1);
@@ -115,7 +115,7 @@ test('reports an inaccessible file once, and keeps the current policy until the 
 });
 
 test('reloads on SIGHUP, and stops listening once disposed', async () => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   const before = process.listenerCount('SIGHUP');
   const source = fixture.open(3_600_000);
   await writeFile(fixture.file, buildPolicyYaml('Metadata'));
@@ -126,34 +126,34 @@ test('reloads on SIGHUP, and stops listening once disposed', async () => {
 });
 
 test('does not reload a touched file whose contents are unchanged', async () => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   await using source = fixture.open(3_600_000);
   await utimes(fixture.file, 1, 1);
   assert.equal(source.reload(), false);
-  assert.equal(fixture.told.filter(({ method }) => method === 'policyLoaded').length, 1);
+  assert.equal(fixture.calls.filter(({ method }) => method === 'policyLoaded').length, 1);
 });
 
 test('refuses to start if the policy is invalid or missing', async () => {
-  await using fixture = await prepare('wrong');
+  await using fixture = await createPolicyFixture('wrong');
   assert.throws(() => fixture.open(), { code: 'misconfigured', message: /rules\[0\]\.level/u });
   await unlink(fixture.file);
   assert.throws(() => fixture.open(), { code: 'misconfigured' });
 });
 
 test('without a file everything is recorded at Metadata', async () => {
-  await using fixture = await prepare();
-  await using source = openPolicySource({ file: undefined, strict: true, telemetry: fixture.watch });
+  await using fixture = await createPolicyFixture();
+  await using source = openPolicySource({ file: undefined, strict: true, telemetry: fixture.telemetry });
   assert.deepEqual(source.evaluate(request), { level: 'Metadata', omitStages: [], omitManagedFields: false });
 });
 
 test('health reports a refused policy until a valid file is back, even the same one', async (t) => {
-  await using fixture = await prepare();
+  await using fixture = await createPolicyFixture();
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const flows = createMetrics('pillar-api');
   await using _source = openPolicySource({
     file: fixture.file,
     strict: false,
-    telemetry: fixture.watch,
+    telemetry: fixture.telemetry,
     flows,
   });
   const errorsAfterCheck = async () => {

@@ -26,13 +26,13 @@ export type AuthenticateClient = (
   address: string,
 ) => Promise<ExchangeClient | undefined>;
 
-type Login = {
+type LoginRequest = {
   user_nkey: string;
   server_id: { id: string };
   client_info: { host: string };
   connect_opts: { user?: string; pass?: string };
 };
-type Connections = {
+type ConnectionsReply = {
   server: { id: string };
   data?: { connections?: { cid: number; authorized_user?: string }[] };
 };
@@ -56,7 +56,7 @@ export function serveLogins(
       server_id: server,
       client_info: clientInfo,
       connect_opts: credentials,
-    } = JSON.parse(claims).nats as Login;
+    } = JSON.parse(claims).nats as LoginRequest;
     const client = await authenticate(credentials.user ?? '', credentials.pass ?? '', clientInfo.host);
     const verdict =
       client === undefined
@@ -157,7 +157,7 @@ export async function disconnectClients(
     maxWait: 2000,
     stall: 200,
   })) {
-    const { server, data } = reply.json<Connections>();
+    const { server, data } = reply.json<ConnectionsReply>();
     for (const [name, connections] of Map.groupBy(
       data?.connections ?? [],
       (connection) => connection.authorized_user ?? '',

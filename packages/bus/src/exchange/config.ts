@@ -1,4 +1,4 @@
-import { createJwtIssuer, deriveUserKey, type InternalAccount } from './keys.ts';
+import { createJwtIssuer, deriveExchangeUserKey, type InternalAccount } from './keys.ts';
 
 /**
  * The account shared by all outside services. It has no streams, so they cannot reach one by choosing a reply subject.
@@ -37,13 +37,13 @@ export function getServiceSubjects(service: string) {
  */
 export function renderExchangeAccounts(key: string): string {
   const { publish, next, info, mappedInfo, ack } = getServiceSubjects('*');
-  const nkey = (account: InternalAccount) => deriveUserKey(key, account).getPublicKey();
+  const getPublicKey = (account: InternalAccount) => deriveExchangeUserKey(key, account).getPublicKey();
   return `max_payload: ${EXCHANGE_PAYLOAD_BYTES}
 max_control_line: 16384
 accounts {
   EXCHANGE {
     jetstream: enabled
-    users: [{ nkey: ${nkey('EXCHANGE')} }]
+    users: [{ nkey: ${getPublicKey('EXCHANGE')} }]
     exports: [
       { service: "${publish}", accounts: [${OUTSIDE_ACCOUNT}] }
       { service: "${next}", accounts: [${OUTSIDE_ACCOUNT}], response_type: stream }
@@ -67,13 +67,13 @@ accounts {
   }
   AUTH {
     users: [{
-      nkey: ${nkey('AUTH')}
+      nkey: ${getPublicKey('AUTH')}
       permissions { publish: ["$SYS._INBOX.>"], subscribe: ["${LOGIN_SUBJECT}"] }
     }]
   }
   SYS {
     users: [{
-      nkey: ${nkey('SYS')}
+      nkey: ${getPublicKey('SYS')}
       permissions { publish: ["${CONNECTIONS_SUBJECT}", "$SYS.REQ.SERVER.*.KICK", "$JS.API.SERVER.REMOVE"], subscribe: ["_INBOX.pillar-api.>"] }
     }]
   }
@@ -84,7 +84,7 @@ authorization {
   auth_callout {
     issuer: ${createJwtIssuer(key).publicKey}
     account: AUTH
-    auth_users: [${nkey('AUTH')}]
+    auth_users: [${getPublicKey('AUTH')}]
     allowed_accounts: [${OUTSIDE_ACCOUNT}]
   }
 }

@@ -27,7 +27,7 @@ import {
 } from './inbox.ts';
 import { watchInboxes } from './inbox-advisories.ts';
 import { createInboxDeadLetters } from './inbox-dead-letters.ts';
-import { deriveUserKey, type InternalAccount } from './keys.ts';
+import { deriveExchangeUserKey, type InternalAccount } from './keys.ts';
 import { forwardDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
 
@@ -55,7 +55,7 @@ const NEW_INBOX_MS = 10_000;
 export async function connectExchange(options: ExchangeOptions) {
   await using stack = new AsyncDisposableStack();
   const open = async (account: InternalAccount) => {
-    const nkeySeed = Buffer.from(deriveUserKey(options.key, account).getSeed()).toString();
+    const nkeySeed = Buffer.from(deriveExchangeUserKey(options.key, account).getSeed()).toString();
     const loginOptions = { user: 'pillar-api', name: 'pillar-api', nkeySeed, timeoutMs: TIMEOUT_MS } as const;
     const accountConnection = await openConnection({
       ...options,

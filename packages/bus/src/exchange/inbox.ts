@@ -190,7 +190,7 @@ export function createInboxReader({ connection, manager, stream, service, subjec
       replies.unsubscribe();
     }, waitMs + REPLY_TIMEOUT_MS).unref();
     // The server drops a pull that nobody listens to. Draining still receives an event that is already on its way.
-    using _canceling = signal && addAbortListener(signal, () => void drainBriefly(replies));
+    using _abortListener = signal && addAbortListener(signal, () => void drainBriefly(replies));
     connection.publish(next, request, { reply });
     const events: InboxEvent[] = [];
     for await (const message of replies) {

@@ -22,7 +22,7 @@ export function deriveExchangeSecret(key: string, purpose: string): Buffer {
 }
 
 /** The nkey of pillar-api's user in an account. */
-export function deriveUserKey(key: string, account: InternalAccount) {
+export function deriveExchangeUserKey(key: string, account: InternalAccount) {
   return fromSeed(Codec.encodeSeed(Prefix.User, deriveExchangeSecret(key, account)));
 }
 

@@ -156,7 +156,7 @@ function getFlowDefinition(name: string): FlowDefinition {
   );
 }
 
-type Stream = Pick<
+type StreamTimes = Pick<
   StreamStatus,
   'name' | 'messages' | 'firstSeq' | 'firstAtMs' | 'lastSeq' | 'lastAtMs' | 'seenAtMs'
 >;
@@ -166,7 +166,7 @@ type Stream = Pick<
  * so its first message dates the slowest reader's backlog. Otherwise the last message gives a lower bound.
  */
 export function computeBacklogAges(
-  streams: readonly Stream[],
+  streams: readonly StreamTimes[],
   readers: readonly ConsumerLag[],
 ): ReaderBacklog[] {
   return readers.flatMap(

@@ -62,7 +62,7 @@ function checkUsage(
   // The server reports reservations without their copies, so other applications may have reserved more than this.
   const foreignBytes = Math.max(0, (usage.reserved_storage ?? 0) - sum(existing.map(getMaxBytes)));
   const space = neededBytes > sum(existing.map(countBytes)) ? neededBytes + foreignBytes : 0;
-  const readers = newConsumers.map(
+  const consumerCounts = newConsumers.map(
     ({ stream }) => consumers.filter((consumer) => consumer.stream === stream).length,
   );
   return [
@@ -73,7 +73,7 @@ function checkUsage(
       Math.max(0, ...grown.map(getMaxBytes)),
     ),
     ...checkCountLimit('max_streams', limits.max_streams, added > 0 ? usage.streams + added : 0),
-    ...checkCountLimit('max_consumers', limits.max_consumers, Math.max(0, ...readers)),
+    ...checkCountLimit('max_consumers', limits.max_consumers, Math.max(0, ...consumerCounts)),
     ...checkCountLimit('max_ack_pending', limits.max_ack_pending, getMaxAckPending(newConsumers)),
   ];
 }

@@ -135,10 +135,10 @@ function findDeepestCollections(tree: AdoptedTree, minionId: string): string[] {
 export function warnAboutOrderConflicts(
   ledger: AdoptionLedger,
   tree: AdoptedTree,
-  members: Iterable<AdoptedMinion>,
+  minions: Iterable<AdoptedMinion>,
   names: ReadonlyMap<string, readonly string[]>,
 ): void {
-  const lists = new Map(Array.from(members, ({ collections }) => [String(collections), collections]));
+  const lists = new Map(Array.from(minions, ({ collections }) => [String(collections), collections]));
   for (const collections of lists.values()) {
     const winners = new Map<string, string>();
     for (const id of new Set(collections.flatMap((collectionId) => tree.get(collectionId)?.branch ?? []))) {

@@ -17,7 +17,7 @@ import { decryptSaltBoxPillar } from './secrets.ts';
 export type AdoptedTargets = {
   tree: AdoptedTree;
   owner: string | undefined;
-  members: ReadonlyMap<string, AdoptedMinion>;
+  minions: ReadonlyMap<string, AdoptedMinion>;
   templates: ReadonlySet<string>;
   tasks: ReadonlySet<string>;
 };
@@ -114,7 +114,7 @@ function findReservedUse(name: string, value: Value): string | undefined {
 function createTargetFinder(source: SaltBoxData, targets: AdoptedTargets): (pillar: SaltBoxPillar) => Target {
   const toMinionEnv = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
   const registered = new Set(source.minions.map(toMinionEnv));
-  const adopted = new Set(Array.from(targets.members.values(), toMinionEnv));
+  const adopted = new Set(Array.from(targets.minions.values(), toMinionEnv));
   const openTasks = new Set(source.tasks.filter(({ hasEnded }) => !hasEnded).map(({ id }) => id));
   const toTarget = (isAdopted: boolean, kind: string, fields: Record<string, string>) =>
     isAdopted ? { fields } : omitAsMisfit(`its ${kind} is not adopted`);

@@ -42,12 +42,12 @@ export function planSaltBox(source: SaltBoxData, inputs: SaltBoxPlanInputs = {})
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = inputs;
   const ledger = createAdoptionLedger(refused);
   const tree = planCollectionTree(ledger, source, owner);
-  const members = planMinions(ledger, source, tree, inputs.fleet);
+  const minions = planMinions(ledger, source, tree, inputs.fleet);
   const templates = planTemplates(ledger, source);
-  const tasks = planTasks(ledger, source, templates, members);
-  const targets = { tree, owner, members, templates, tasks };
+  const tasks = planTasks(ledger, source, templates, minions);
+  const targets = { tree, owner, minions, templates, tasks };
   const { decrypted, names } = planPillars(ledger, source, targets, { key, secretTimes });
-  warnAboutOrderConflicts(ledger, tree, members.values(), names);
+  warnAboutOrderConflicts(ledger, tree, minions.values(), names);
   const { entries, findings, warnings } = ledger;
   return { entries, findings, warnings: [...warnings], owner, decrypted };
 }

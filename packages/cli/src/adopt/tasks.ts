@@ -33,7 +33,7 @@ export function planTasks(
   ledger: AdoptionLedger,
   { tasks }: SaltBoxData,
   templates: ReadonlySet<string>,
-  members: ReadonlyMap<string, AdoptedMinion>,
+  adoptedMinions: ReadonlyMap<string, AdoptedMinion>,
 ): ReadonlySet<string> {
   const adopted = new Set<string>();
   let hasPlaceholder = false;
@@ -42,7 +42,7 @@ export function planTasks(
     const origin = { kind: 'task', id, name: status } as const;
     const state = STATES.get(status);
     const minions = [...new Set(task.minions)]
-      .flatMap((minionId) => members.get(minionId) ?? [])
+      .flatMap((minionId) => adoptedMinions.get(minionId) ?? [])
       .map(({ master, name }) => ({ master, minion_id: name }));
     if (state === undefined || minions.length === 0) {
       // Any pillars of this task become misfits.

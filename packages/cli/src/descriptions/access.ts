@@ -1,7 +1,7 @@
 import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
 import { formatPlainText, type RecordDescription } from '../terminal/description.ts';
-import { formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
 
 export type Grants = Pick<ResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
 
@@ -52,8 +52,8 @@ export function describeRewrap({
     fields: {
       rewrapped,
       failed: failed || undefined,
-      started: formatTime(started_at, by),
-      finished: formatTime(finished_at),
+      started: formatAgeAndTime(started_at, by),
+      finished: formatAgeAndTime(finished_at),
     },
   };
 }

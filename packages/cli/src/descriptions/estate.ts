@@ -1,7 +1,7 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
-import { formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
 
 export function describeCollection(collection: OperationResponse<'GET /collections/:id'>): RecordDescription {
   const { id, name, ancestors, owner, pillarenv, rule, pillars, pillars_more: hasMore } = collection;
@@ -52,13 +52,13 @@ export function describeMinion(
       collections: minion.collections,
       'by rule': undefinedIfEmpty(minion.rule_collections),
       'registered by': minion.registered_by,
-      'last request': formatTime(minion.last_request_at),
-      'last served': formatTime(minion.last_served_at),
+      'last request': formatAgeAndTime(minion.last_request_at),
+      'last served': formatAgeAndTime(minion.last_served_at),
       pillarenv: minion.last_pillarenv,
-      'unseen since': formatTime(minion.unseen_since),
-      'key gone': formatTime(minion.key_gone_since),
-      'key changed': formatTime(minion.key_changed_at),
-      'master went silent': formatTime(minion.master_silent_since),
+      'unseen since': formatAgeAndTime(minion.unseen_since),
+      'key gone': formatAgeAndTime(minion.key_gone_since),
+      'key changed': formatAgeAndTime(minion.key_changed_at),
+      'master went silent': formatAgeAndTime(minion.master_silent_since),
     },
   };
 }
@@ -68,7 +68,7 @@ export function describeInventory(
 ): RecordDescription {
   const { minion_id, state, master, received_at, received_by, facts } = inventory;
   return {
-    fields: { minion: minion_id, state, master, received: formatTime(received_at, received_by) },
+    fields: { minion: minion_id, state, master, received: formatAgeAndTime(received_at, received_by) },
     blocks: { facts: valueToYaml(facts) },
   };
 }

@@ -1,7 +1,7 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
 import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
-import { formatAge, formatTime } from '../terminal/times.ts';
+import { formatAge, formatAgeAndTime } from '../terminal/times.ts';
 
 export function describeGeneration(generation: OperationResponse<'GET /generations/:id'>): RecordDescription {
   const {
@@ -21,7 +21,7 @@ export function describeGeneration(generation: OperationResponse<'GET /generatio
       generation: id,
       status,
       reason,
-      ended: formatTime(generation.ended_at),
+      ended: formatAgeAndTime(generation.ended_at),
       causes: undefinedIfEmpty(generation.causes),
       updated: `${formatQuantity(Number(generation.updated_count), 'minion')}${names}`,
       refresh: generation.refresh,

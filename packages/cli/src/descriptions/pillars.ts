@@ -3,7 +3,7 @@ import { formatQuantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
 import type { RecordDescription } from '../terminal/description.ts';
 import { formatPillarValue, type Pillar, SECRET_COLUMN, TARGET_COLUMN } from '../terminal/results.ts';
-import { formatDuration, formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime, formatDuration } from '../terminal/times.ts';
 
 type Version = OperationResponse<'GET /pillars/:pid/versions/:tick'>;
 
@@ -13,8 +13,8 @@ const MAX_INLINE_CHARS = 64;
 export function describePillar(pillar: Pillar): RecordDescription {
   const { created_at, updated_at } = pillar;
   return describeValue(pillar, {
-    changed: updated_at === created_at ? undefined : formatTime(updated_at, pillar.updated_by),
-    created: formatTime(created_at, pillar.created_by),
+    changed: updated_at === created_at ? undefined : formatAgeAndTime(updated_at, pillar.updated_by),
+    created: formatAgeAndTime(created_at, pillar.created_by),
     pid: pillar.pid,
   });
 }
@@ -24,7 +24,7 @@ export function describeVersion(version: Version): RecordDescription {
   return describeValue(version, {
     ...(purged && { value: '(purged)' }),
     change: `${op}, at clock ${clock}`,
-    made: formatTime(at, by),
+    made: formatAgeAndTime(at, by),
     reason,
     emergency,
   });

@@ -3,7 +3,7 @@ import { valueToYaml } from '@colonnade/value';
 import { readSubscription, type Subscription } from '../resources/subscribers.ts';
 import type { Session } from '../session.ts';
 import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
-import { formatAge, formatTime } from '../terminal/times.ts';
+import { formatAge, formatAgeAndTime } from '../terminal/times.ts';
 
 export async function describeService(
   service: OperationResponse<'GET /services/:id'>,
@@ -36,12 +36,12 @@ export function describeSubscription(service: string, subscription: Subscription
       receives: subscription.events,
       scope: subscription.scope,
       webhook: subscription.webhook,
-      resumes: formatTime(subscription.paused_until),
-      'last success': formatTime(subscription.last_success_at),
+      resumes: formatAgeAndTime(subscription.paused_until),
+      'last success': formatAgeAndTime(subscription.last_success_at),
       'last error': last_error_at === undefined ? last_error : `${formatAge(last_error_at)}: ${last_error}`,
       waiting: subscription.waiting,
       'waiting for room': subscription.waiting_in_streams || undefined,
-      'first expires': formatTime(subscription.first_expires_at),
+      'first expires': formatAgeAndTime(subscription.first_expires_at),
       unacknowledged: subscription.unacknowledged,
       'dead letters':
         deadLetters > 0 ? `${deadLetters}; see "colonnade events dead --subscriber ${service}"` : deadLetters,

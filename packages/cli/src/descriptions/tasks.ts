@@ -3,7 +3,7 @@ import { valueToYaml } from '@colonnade/value';
 import type { Session } from '../session.ts';
 import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
 import { formatPillarValue } from '../terminal/results.ts';
-import { formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
 
 type Task = OperationResponse<'GET /tasks/:task_id'>;
 type Template =
@@ -32,9 +32,9 @@ export async function describeTask(task: Task, session: Session): Promise<Record
       // Without `auto`, a minion would get the task's pillars instead of its own.
       pillarenv: `auto,${task.pillarenv}`,
       identity: task.identity_block,
-      created: formatTime(task.created_at, task.created_by),
-      expires: task.ended_at === null ? formatTime(task.expires_at) : undefined,
-      ended: formatTime(task.ended_at, task.updated_by),
+      created: formatAgeAndTime(task.created_at, task.created_by),
+      expires: task.ended_at === null ? formatAgeAndTime(task.expires_at) : undefined,
+      ended: formatAgeAndTime(task.ended_at, task.updated_by),
     },
     tables: [
       task.pillars.map(({ pid, name, is_secret }) => ({
@@ -66,7 +66,7 @@ export function describeTemplate(template: Template): RecordDescription {
             template.left_out.map((omission) => `${omission.name} (${OMISSION_REASONS[omission.reason]})`),
           ),
         }
-      : { changed: formatTime(template.updated_at, template.updated_by) };
+      : { changed: formatAgeAndTime(template.updated_at, template.updated_by) };
   return {
     fields: { template: id, name: name === id ? undefined : name, ...extraFields },
     blocks: { schema: valueToYaml(schema) },

@@ -19,9 +19,9 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /**
  * Whether a directory entry could affect a plan. Links and submodules can, because they may point to a folder of files.
  */
-function canAffectPlan(file: string, isPlain: boolean): boolean {
+function canAffectPlan(file: string, isRegularFile: boolean): boolean {
   const isRead = (candidate: string) => classifyEstateFile(candidate).kind !== 'ignored';
-  return isRead(file) || (!isPlain && classifyEstateFile(`${file}/a.yaml`).kind === 'scope');
+  return isRead(file) || (!isRegularFile && classifyEstateFile(`${file}/a.yaml`).kind === 'scope');
 }
 
 function addText({ texts, problems }: FolderTexts, file: string, size: number, read: () => Buffer): void {
@@ -63,11 +63,11 @@ export function readWorkingTree(folder: string): FolderTexts {
 /** @throws ColonnadeError `misconfigured` */
 export async function readCommit(folder: string, commit: string): Promise<FolderTexts> {
   const entries = (await listCommittedFiles(folder, commit)).filter((entry) =>
-    canAffectPlan(entry.path, entry.isPlain),
+    canAffectPlan(entry.path, entry.isRegularFile),
   );
-  const files = entries.filter(({ isPlain }) => isPlain);
+  const files = entries.filter(({ isRegularFile }) => isRegularFile);
   const problems = entries
-    .filter(({ isPlain }) => !isPlain)
+    .filter(({ isRegularFile }) => !isRegularFile)
     .map((entry) => ({ file: entry.path, reason: LINK_REASON }));
   const contents: FolderTexts = { texts: new Map(), problems };
   for (const [i, bytes] of (await readCommittedFiles(folder, files)).entries())

@@ -74,13 +74,13 @@ export async function findChangedFiles(folder: string, commit: string): Promise<
   return [...splitOnNul(changed.stdout), ...splitOnNul(await git(folder, ['ls-files', '--others', '-z']))];
 }
 
-export type CommittedFile = { path: string; id: string; isPlain: boolean };
+export type CommittedFile = { path: string; id: string; isRegularFile: boolean };
 
-/** Lists a commit's entries under a folder. `isPlain` is false for links and submodules. */
+/** Lists a commit's entries under a folder. `isRegularFile` is false for links and submodules. */
 export async function listCommittedFiles(folder: string, commit: string): Promise<CommittedFile[]> {
   return splitOnNul(await git(folder, ['ls-tree', '-r', '-z', commit, '--', '.'])).map((entry) => {
     const [, mode = '', id = '', path = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(entry) ?? [];
-    return { path, id, isPlain: mode.startsWith('100') };
+    return { path, id, isRegularFile: mode.startsWith('100') };
   });
 }
 

@@ -8,7 +8,7 @@ import { printProposalCreated } from '../review.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
 import { createConcealPredicate } from './conceal.ts';
-import { checkDigest } from './digest.ts';
+import { assertValidDigest } from './digest.ts';
 import { readCommit, readWorkingTree } from './folder.ts';
 import { findChangedFiles, isAncestor, readHead } from './git.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
@@ -78,8 +78,8 @@ const planCommand = defineCommand({
     }
     const plan = await sendFiles(session, files, { after, check: options.check });
     const code = await showPlan(session, plan, files, options);
-    const findings = countChanges(plan) + (plan.misfits?.length ?? 0);
-    return options.check && code !== EXIT.usage && findings > 0 ? EXIT.differs : code;
+    const findingCount = countChanges(plan) + (plan.misfits?.length ?? 0);
+    return options.check && code !== EXIT.usage && findingCount > 0 ? EXIT.differs : code;
   },
 });
 
@@ -97,7 +97,7 @@ const applyCommand = defineCommand({
   examples: [['apply estate', 'apply the committed files']],
   calls: ['POST /estate-files/apply'],
   async run(baseSession, { args: { folder }, options }) {
-    checkDigest(options.confirm, 'plan');
+    assertValidDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
     const session = baseSession.withReason(subjectToReason(subject));
     const parsedFiles = checkFiles(

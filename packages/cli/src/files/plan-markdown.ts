@@ -16,16 +16,16 @@ const DIFF_CHAR_LIMITS = [Number.POSITIVE_INFINITY, 4000, 1000, 0];
 /** Puts all user text inside code fences, so that it cannot turn into a link, a mention or HTML. */
 export function formatPlanMarkdown({ summary, warning, sections, digest }: PlanView): string {
   let remainingChars = MAX_CHARS - FRAME_CHARS;
-  const sectionBlocks = sections.map(({ title, lines, more }, i) => {
+  const sectionBlocks = sections.map(({ title, lines, omittedCount }, i) => {
     // Leave room for later sections, so that a long list of changes cannot crowd out the effects.
     const share = i === sections.length - 1 ? remainingChars : Math.floor(remainingChars / 2);
     const { block, count } = buildCodeBlock(shortenToFit(groupRows(lines), share), share);
     remainingChars -= block.length;
-    const omittedCount = more + lines.filter((line) => typeof line === 'string').length - count;
+    const totalOmitted = omittedCount + lines.filter((line) => typeof line === 'string').length - count;
     return [
       `**${title}**`,
       block,
-      ...(omittedCount > 0 ? [`${omittedCount} more left out. Run \`colonnade plan\` to see more.`] : []),
+      ...(totalOmitted > 0 ? [`${totalOmitted} more left out. Run \`colonnade plan\` to see more.`] : []),
     ];
   });
   const confirmation = digest === undefined ? [] : [`Digest: \`${digest}\``];

@@ -7,7 +7,7 @@ import { valueToOutline } from '@colonnade/value/outline';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { formatDiffLines, type PillarDiff } from '../resources/history.ts';
+import { formatPillarDiff, type PillarDiff } from '../resources/history.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView, formatPlanText } from './plan-view.ts';
 
@@ -47,7 +47,7 @@ test('a diff does not say that a moved secret has changed', () => {
     const version = { name: 'key', at: '', by: 'ann', is_secret: true, ...form };
     const from = { ...version, clock: 1n, op: 'create', pillarenv: 'base' };
     const to = { ...version, clock: 2n, op: 'move', pillarenv: 'base', name: 'new_key' };
-    return formatDiffLines({
+    return formatPillarDiff({
       from,
       to,
       value_changed: true,
@@ -85,7 +85,7 @@ test('two different values never look the same, in any format', () => {
     const plan = buildPlanView({ problems: [], changes: [row] }, { values: true });
     const diff = { from: version(1n), to: version(2n), changes: [{ path: '', before, after }] };
     const outputs = [formatPlanText(plan), formatPlanMarkdown(plan)];
-    const history = formatDiffLines(diff as PillarDiff).join('\n');
+    const history = formatPillarDiff(diff as PillarDiff).join('\n');
     if (view.note?.startsWith('keys reordered: ')) {
       for (const output of [...outputs, history]) assert.ok(output.includes(view.note));
       return;

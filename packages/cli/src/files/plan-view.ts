@@ -28,7 +28,7 @@ export type PlanView = {
   summary: string;
   /** Repeats the worst news, which a long plan scrolls out of view. */
   warning?: string | undefined;
-  sections: { title: string; lines: (string | DiffLine)[]; more: number }[];
+  sections: { title: string; lines: (string | DiffLine)[]; omittedCount: number }[];
   /** Undefined if the plan cannot be applied or changes nothing. */
   digest: string | undefined;
 };
@@ -109,7 +109,7 @@ export function formatReviewSections(
   return review.map(({ id, title, rows, omittedCount }) => ({
     title: id === 'proposed' ? 'To see the proposed secrets' : title,
     lines: alignRows(rows.map(formatRow)),
-    more: omittedCount,
+    omittedCount,
   }));
 }
 
@@ -188,8 +188,10 @@ export function formatSections(sections: PlanView['sections']): string[] {
     const color = COLORS[line.role];
     return `  ${color === undefined ? formatDiffLine(line) : styleText(color, formatDiffLine(line), { stream: process.stdout })}`;
   };
-  return sections.flatMap(({ title, lines, more }) => [
+  return sections.flatMap(({ title, lines, omittedCount }) => [
     title,
-    ...[...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => `  ${styleLine(line)}`),
+    ...[...lines, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].map(
+      (line) => `  ${styleLine(line)}`,
+    ),
   ]);
 }

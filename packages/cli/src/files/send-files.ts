@@ -98,8 +98,8 @@ function findEstateInside(folder: string): string | undefined {
  */
 export async function checkSuspectedSecrets(session: Session, files: CheckedFiles): Promise<CheckedFiles> {
   const { records, settings, notes } = files;
-  const suspects = records.flatMap(({ record, file, line }) =>
-    findSuspectedSecrets(record, settings).map((suspect) => ({ suspect, record, file, line })),
+  const suspects = records.flatMap(({ record, file, findLine }) =>
+    findSuspectedSecrets(record, settings).map((suspect) => ({ suspect, record, file, line: findLine })),
   );
   if (suspects.length === 0) return files;
   const stored = await downloadEstateRecords(session, settings?.repository, settings?.seen);
@@ -201,7 +201,7 @@ export async function sendFiles(
     const source = line === undefined ? undefined : files.records[line - 2];
     return source === undefined
       ? problem
-      : { ...problem, file: path.join(files.folder, source.file), line: source.line(field) };
+      : { ...problem, file: path.join(files.folder, source.file), line: source.findLine(field) };
   });
   const notes = filterRelevantNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,

@@ -117,7 +117,9 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
       more: false,
     },
   };
-  const records = [{ record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', line: () => 1 }];
+  const records = [
+    { record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', findLine: () => 1 },
+  ];
   const shouldConceal = createConcealPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
   const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
@@ -195,7 +197,7 @@ test('a stored secret can be made public with a warning, unless the new value lo
 });
 
 test('a suspect has the line of its field, and is compared with the stored secret at its path', () => {
-  const { record, line } = buildShopFiles('password: hunter').records.at(-1) ?? assert.fail();
+  const { record, findLine } = buildShopFiles('password: hunter').records.at(-1) ?? assert.fail();
   const suspect = findSuspectedSecrets(record, undefined)[0] ?? assert.fail();
   const replaces = (db: string) =>
     replacesSecret(
@@ -203,7 +205,7 @@ test('a suspect has the line of its field, and is compared with the stored secre
       record,
       suspect,
     );
-  assert.equal(line(suspect.field), 4);
+  assert.equal(findLine(suspect.field), 4);
   assert.deepEqual(['password: !secret', 'password: old', 'other: !secret'].map(replaces), [
     true,
     false,

@@ -98,7 +98,7 @@ function listUnsealed({ changes = [], problems }: LocatedPlan, { folder, records
         );
       const location = source && {
         file: path.join(folder, source.file),
-        line: source.line(field.map(String)),
+        line: source.findLine(field.map(String)),
       };
       return [{ code, location, scope: row.scope, field: fullPath, isAllowed }];
     });

@@ -81,7 +81,7 @@ export const auditImportCommand = defineCommand({
       options.policy ?? (env.AUDIT_LOG_POLICY_FILE || undefined),
       out.note,
     );
-    using poster = config === undefined ? undefined : createReloadingWebhookClient(config, () => {});
+    using webhookClient = config === undefined ? undefined : createReloadingWebhookClient(config, () => {});
     using progress = createProgress();
     const job: ImportJob = {
       files: args.file,
@@ -92,13 +92,13 @@ export const auditImportCommand = defineCommand({
       note: out.note,
     };
     const startMs = Date.now();
-    await requireComparable(job);
+    await requireComparableFiles(job);
     const unreadable = await collectKeys(job, (event) => isInTimeRange(event) && filter?.(event) !== 'None');
     const compared = job.missing.size;
     await removeLoggedEvents(job, { onSkipped: (skipped) => out.note(describeSkippedLines(skipped)) });
     const missing = job.missing.size;
-    const { rows, ...span } = await sendMissingEvents(job, poster, options.all ? missing : MAX_SHOWN);
-    if (poster !== undefined) await waitForLog(job, startMs, waitMs);
+    const { rows, ...span } = await sendMissingEvents(job, webhookClient, options.all ? missing : MAX_SHOWN);
+    if (webhookClient !== undefined) await waitForLog(job, startMs, waitMs);
     progress[Symbol.dispose]();
     const stillMissing = job.missing.size;
     const result = {
@@ -123,7 +123,7 @@ function getEventKey({ auditID, stage, requestReceivedTimestamp }: ParsedEvent):
   return hash('sha256', `${stage} ${requestReceivedTimestamp} ${auditID}`, 'binary');
 }
 
-async function requireComparable({ files, log }: ImportJob): Promise<void> {
+async function requireComparableFiles({ files, log }: ImportJob): Promise<void> {
   for (const file of files) {
     if (!(await stat(file).catch(createFileErrorHandler(file))).isFile())
       throw usageError(`${file} is a folder or a pipe: specify the log files themselves`);
@@ -167,7 +167,7 @@ async function removeLoggedEvents(job: ImportJob, options: FindEventsOptions): P
  */
 async function sendMissingEvents(
   job: ImportJob,
-  poster: ReloadingWebhookClient | undefined,
+  webhookClient: ReloadingWebhookClient | undefined,
   maxRows: number,
 ) {
   const summary = {
@@ -175,7 +175,7 @@ async function sendMissingEvents(
     missing_from: null as string | null,
     missing_to: null as string | null,
   };
-  const sendList = poster && createSender(job, poster);
+  const sendList = webhookClient && createSender(job, webhookClient);
   let processedCount = 0;
   for await (const batch of readMissingBatches(job)) {
     for (const row of batch.map(toRow)) {
@@ -211,7 +211,7 @@ async function* readMissingBatches({ files, missing, signal }: ImportJob): Async
   if (batch.length > 0) yield batch;
 }
 
-function createSender({ note }: ImportJob, poster: ReloadingWebhookClient): SendList {
+function createSender({ note }: ImportJob, webhookClient: ReloadingWebhookClient): SendList {
   const onFailure = ({ message }: ColonnadeError, attempt: number) => {
     if (attempt >= MAX_ATTEMPTS)
       throw new ColonnadeError(
@@ -221,7 +221,7 @@ function createSender({ note }: ImportJob, poster: ReloadingWebhookClient): Send
     note(`try ${attempt}: ${message}`);
   };
   return createListSender({
-    post: poster.post,
+    post: webhookClient.post,
     throttle: createThrottle(100, 100),
     initialBackoffMs: 500,
     trustsEmptyList: true,

@@ -46,7 +46,7 @@ const checkCommand = defineCommand({
   async run({ out, json, signal }, { args, options }) {
     const { policy, warnings: fileWarnings } = await readAuditPolicy(args.file);
     const warnings = [...fileWarnings, ...lintPolicy(policy)];
-    const decide = createDecider(policy);
+    const evaluateRules = createRuleEvaluator(policy);
     const rules = [...policy.rules.keys(), -1].map((ruleIndex) => ({
       ...describeRule(policy, ruleIndex),
       events: 0,
@@ -56,7 +56,7 @@ const checkCommand = defineCommand({
     let eventCount = 0;
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
-      const { ruleIndex, stages } = decide(toAuditRequest(event));
+      const { ruleIndex, stages } = evaluateRules(toPolicyAttributes(event));
       const row = rules.at(ruleIndex) as (typeof rules)[number];
       row.events += 1;
       if (stages.includes(event.stage)) row.recorded += 1;
@@ -92,9 +92,9 @@ const explainCommand = defineCommand({
   async run({ out, json, signal }, { args, options }) {
     const { policy, warnings } = await readAuditPolicy(args.file);
     for (const warning of warnings) out.note(`warning: ${warning}`);
-    const decide = createDecider(policy);
+    const evaluateRules = createRuleEvaluator(policy);
     const printDecision = (request: AuditAttributes, extraFields = {}) => {
-      const { ruleIndex, stages } = decide(request);
+      const { ruleIndex, stages } = evaluateRules(request);
       const result = { ...extraFields, ...describeRule(policy, ruleIndex), stages };
       if (json) return out.json(fromPlain(result));
       return out.fields(
@@ -107,7 +107,7 @@ const explainCommand = defineCommand({
       throw usageError(`--${extra[0]} describes a request, so it cannot be used with --event`);
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
-      await printDecision(toAuditRequest(event), {
+      await printDecision(toPolicyAttributes(event), {
         audit_id: event.auditID,
         request: `${event.verb} ${event.requestURI}`,
       });
@@ -119,7 +119,7 @@ const explainCommand = defineCommand({
 export const AUDIT_POLICY_COMMANDS = [checkCommand, explainCommand];
 
 /** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */
-function createDecider(
+function createRuleEvaluator(
   policy: AuditPolicy,
 ): (request: AuditAttributes) => { ruleIndex: number; stages: string[] } {
   const findRule = compileRuleFinder(policy.rules);
@@ -137,7 +137,7 @@ function createDecider(
  * Reconstructs the request as the policy saw it. kube-apiserver applies the policy before it reads a new object's name
  * from the body.
  */
-function toAuditRequest(event: ParsedEvent): AuditAttributes {
+function toPolicyAttributes(event: ParsedEvent): AuditAttributes {
   const request = toAuditAttributes(event);
   const isNameFromBody =
     request.verb === 'create' && request.subresource === '' && request.apiGroup !== AUDIT_API_GROUP;

@@ -31,7 +31,7 @@ import {
 } from './audit-log.ts';
 
 /** The same as audit-sink's defaults. */
-const LIMITS = { maxEventBytes: 102_400, maxBatchEvents: 400, maxBatchBytes: 10 * 1024 * 1024 };
+const SIZE_LIMITS = { maxEventBytes: 102_400, maxBatchEvents: 400, maxBatchBytes: 10 * 1024 * 1024 };
 const BURST = 15;
 const INITIAL_BACKOFF_MS = 1000;
 
@@ -73,8 +73,8 @@ export const auditReplayCommand = defineCommand({
   ],
   async run({ out, env, json, isHumanReadable, signal }, { options }) {
     const maxAttempts = parseIntegerOption('tries', options.tries ?? '5');
-    const limits = { ...LIMITS, truncate: options.truncate };
-    using poster = createReloadingWebhookClient(options['webhook-config'], () => {});
+    const limits = { ...SIZE_LIMITS, truncate: options.truncate };
+    using webhookClient = createReloadingWebhookClient(options['webhook-config'], () => {});
     const giveUp = new AbortController();
     const stopSignal = AbortSignal.any([signal, giveUp.signal]);
     using progress = createProgress();
@@ -87,7 +87,7 @@ export const auditReplayCommand = defineCommand({
       last: null as string | null,
     };
     const sendList = createListSender({
-      post: poster.post,
+      post: webhookClient.post,
       throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
       trustsEmptyList: true,

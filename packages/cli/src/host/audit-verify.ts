@@ -29,13 +29,13 @@ export const auditVerifyCommand = defineCommand({
     progress.update(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
     const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
-    const fault = verification.fault ?? findDeletion(file, verification);
+    const violation = verification.fault ?? findDeletion(file, verification);
     progress[Symbol.dispose]();
-    if (fault === undefined && earlier !== undefined)
+    if (violation === undefined && earlier !== undefined)
       session.out.note(
         `warning: the records up to sequence ${begins?.seq} are not in this log, so they were not verified`,
       );
-    if (fault === undefined && lines === 0)
+    if (violation === undefined && lines === 0)
       session.out.note('warning: the log is empty, so nothing was verified');
     const checkedAnchors = anchors === undefined ? null : matchedAnchors;
     if (session.json) {
@@ -47,7 +47,7 @@ export const auditVerifyCommand = defineCommand({
           begins_after: begins ?? null,
           ends_with: ends ?? null,
           without_log: withoutLog,
-          fault: fault ?? null,
+          fault: violation ?? null,
         }),
       );
     } else {
@@ -58,10 +58,10 @@ export const auditVerifyCommand = defineCommand({
         ['anchors that agree', checkedAnchors === null ? 'not asked for' : String(checkedAnchors)],
         ['anchors older than the log', checkedAnchors === null ? 'not asked for' : String(olderAnchors)],
         ...withoutLog.map((name) => ['moved away or gone', name] as const),
-        ['first fault', fault === undefined ? 'none' : describeViolation(fault)],
+        ['first fault', violation === undefined ? 'none' : describeViolation(violation)],
       ]);
     }
-    return fault === undefined ? EXIT.ok : EXIT.differs;
+    return violation === undefined ? EXIT.ok : EXIT.differs;
   },
 });
 

@@ -58,11 +58,11 @@ function parseBusUsers(names: readonly string[]): BusUser[] {
 }
 
 async function ensureCredentials(user: BusUser, dir: string, regenerate: boolean): Promise<UserCredentials> {
-  const { createUserNkey, readUserNkey } = await import('@colonnade/bus');
+  const { createUserNkey, parseUserNkey } = await import('@colonnade/bus');
   const file = path.join(dir, `${user}.nk`);
   const existingSeed = readPrivateFile(file, 'the nkey file')?.trim();
   if (existingSeed !== undefined && !regenerate)
-    return { user, file, publicKey: readUserNkey(existingSeed).publicKey, made: false };
+    return { user, file, publicKey: parseUserNkey(existingSeed).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
   await replaceFile(file, `${seed}\n`, { mode: 0o600 });
   return { user, file, publicKey, made: true };
@@ -70,12 +70,12 @@ async function ensureCredentials(user: BusUser, dir: string, regenerate: boolean
 
 /** Returns the public key of every user whose seed is in the folder. */
 async function readPublicKeys(dir: string): Promise<Partial<Record<BusUser, string>>> {
-  const { readUserNkey } = await import('@colonnade/bus');
+  const { parseUserNkey } = await import('@colonnade/bus');
   const files = new Set(await readdir(dir));
   const publicKeys: Partial<Record<BusUser, string>> = {};
   for (const user of BUS_USERS.filter((candidate) => files.has(`${candidate}.nk`))) {
     const seed = readPrivateFile(path.join(dir, `${user}.nk`), 'the nkey file') ?? '';
-    publicKeys[user] = readUserNkey(seed.trim()).publicKey;
+    publicKeys[user] = parseUserNkey(seed.trim()).publicKey;
   }
   return publicKeys;
 }

@@ -8,7 +8,7 @@ import type { Session } from '../session.ts';
 import { printDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { createTable } from '../terminal/table.ts';
-import { formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
 
 export const DEAD_LETTER_COMMANDS = [
   defineCommand({
@@ -28,7 +28,7 @@ export const DEAD_LETTER_COMMANDS = [
       ['audit dead --backend webhook --json', 'the full records that the webhook refused'],
     ],
     async run(session, { options }) {
-      for await (const { letter, of: backend, storedAt } of readDeadLetters(
+      for await (const { letter, source: backend, storedAt } of readDeadLetters(
         session,
         'AUDIT_DEAD',
         options.backend,
@@ -88,7 +88,7 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     return [
       {
         time: entry.storedAt,
-        service: entry.of,
+        service: entry.source,
         ...entry.letter,
         ...(retryMarker && { retried_at: retryMarker.storedAt }),
       },
@@ -121,8 +121,8 @@ async function printLetterDetails({ out }: Session, letters: readonly ServiceLet
     const fields = {
       event: `${extractAttribute(payload_b64, 'type')} from ${service}`,
       reason: detail ? `${reason}: ${detail}` : reason,
-      failed: formatTime(time),
-      retried: formatTime(retried_at),
+      failed: formatAgeAndTime(time),
+      retried: formatAgeAndTime(retried_at),
       'event ID': extractAttribute(payload_b64, 'id'),
       number: seq > 0 ? String(seq) : undefined,
       'audit ID': audit_id,
@@ -159,7 +159,7 @@ async function* readDeadLetters(
   await using inspector = await session.openInspector();
   let count = 0;
   for await (const entry of inspector.readDeadLetters(stream)) {
-    if (sourceFilter !== undefined && entry.of !== sourceFilter) continue;
+    if (sourceFilter !== undefined && entry.source !== sourceFilter) continue;
     count += 1;
     yield entry;
   }

@@ -175,7 +175,7 @@ async function readSaltTree(
   });
   const stored = await readCollections(session, new Set(targetMappings.map(([, id]) => id)));
   const options = { master, secrets, stored, collections: Object.fromEntries(targetMappings) };
-  return checkSecrets(withSkipped(convertSaltTree(files, options), skipped, '.sls'), secrets);
+  return requireSecretGlobsMatch(withSkipped(convertSaltTree(files, options), skipped, '.sls'), secrets);
 }
 
 /** Skips missing collections, because the import will refuse their pillars anyway. */
@@ -210,7 +210,7 @@ async function readMinionFiles(
   const extensions = '.yaml, .yml or .sls';
   if (files.size === 0) throw usageError(`${inputPath} contains no file that ends in ${extensions}`);
   const converted = convertMinionFiles(files, { master, secrets });
-  return checkSecrets(withSkipped(converted, skipped, extensions), secrets);
+  return requireSecretGlobsMatch(withSkipped(converted, skipped, extensions), secrets);
 }
 
 /** Reports each skipped file, in case the user meant to include it. */
@@ -242,7 +242,7 @@ function describeRecord(record: BulkRecord | undefined): string {
 }
 
 /** Refuses a glob that matches nothing, because it is probably a typo that would leave a secret unencrypted. */
-function checkSecrets(converted: ConversionResult, secrets: readonly string[]): ConversionResult {
+function requireSecretGlobsMatch(converted: ConversionResult, secrets: readonly string[]): ConversionResult {
   const unused = secrets.filter((glob) => !converted.matchedSecretGlobs.has(glob));
   if (unused.length === 0 || converted.problems.length > 0) return converted;
   throw usageError(`--secret: no pillar name matches ${unused.join(', ')}`);

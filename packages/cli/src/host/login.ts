@@ -205,8 +205,8 @@ async function resolveApiUrl(
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
 function createApiForUrl({ env, selection, signal }: Session, url: string, token: string): Api {
-  const otherUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
-  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls: otherUrls });
+  const fallbackUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
+  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls });
 }
 
 type SignInOptions = { device: boolean; token: boolean } & Record<

@@ -137,7 +137,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string>> = {
 
 export type ProfileSelection = { profile: string | undefined; url: string | undefined };
 
-export type ApiSettings = { url: string; token: string; otherUrls?: string[]; caFile: string | undefined };
+export type ApiSettings = { url: string; token: string; fallbackUrls?: string[]; caFile: string | undefined };
 export type BusSettings = {
   url: string;
   nkeySeed: string;
@@ -170,8 +170,8 @@ export function resolveApiSettings(env: NodeJS.ProcessEnv, selection: ProfileSel
   if (url === undefined) throw usageError(`there is no profile "${name}": ${LOGIN_ADVICE}`);
   parseApiUrl(url);
   const caFile = getEnvVariable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
-  const otherUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
-  const connection = { url, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
+  const fallbackUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
+  const connection = { url, caFile, ...(fallbackUrls.length > 0 && { fallbackUrls }) };
   if (envToken !== undefined) return { ...connection, token: envToken };
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${LOGIN_ADVICE}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {

@@ -57,7 +57,7 @@ export const statusCommand = defineCommand({
       .filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name))
       .sort();
     const probe = probeServices(inspector, requiredServices, timeoutMs);
-    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFailures, problems] =
+    const [{ services, consumers, missing, unread }, { streams, stalledStreams }, apiFailures, problems] =
       await Promise.all([
         probe,
         inspector.readStorage(),
@@ -67,7 +67,7 @@ export const statusCommand = defineCommand({
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
       ...unreachable.map((name) => `the NATS server ${name} is unreachable`),
-      ...unstored.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS_ADVICE}`),
+      ...stalledStreams.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS_ADVICE}`),
       ...apiFailures,
     ];
     if (session.json) {
@@ -99,9 +99,9 @@ export async function findHealthProblems(
     if (!json) for (const warning of warnings) out.note(`warning: ${warning}`);
   };
   try {
-    const { url, otherUrls = [], token, caFile } = resolveApiSettings(env, selection);
+    const { url, fallbackUrls = [], token, caFile } = resolveApiSettings(env, selection);
     trustCaFile(caFile);
-    const { response } = await fetchWithFailover([url, ...otherUrls], '/health', token, timeoutMs);
+    const { response } = await fetchWithFailover([url, ...fallbackUrls], '/health', token, timeoutMs);
     const { problems, warnings } = (response.value ?? {}) as Partial<HealthReport>;
     warn(warnings);
     if (Array.isArray(problems)) return problems;
@@ -109,20 +109,20 @@ export async function findHealthProblems(
     if (!(error instanceof ColonnadeError)) throw error;
   }
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
-  const buildUnreportedFinding = (cause?: string, ...missingEvidence: EvidenceSource[]) =>
+  const buildUnreportedFinding = (natsFailure?: string, ...missingEvidence: EvidenceSource[]) =>
     buildUnknownFinding(
       "pillar-api's report",
-      cause === undefined ? advice : `${advice} NATS failed too: ${cause}`,
+      natsFailure === undefined ? advice : `${advice} NATS failed too: ${natsFailure}`,
       ['store', 'exchange', 'hook-runner', 'tls-rotator', ...missingEvidence],
     );
   // The other probes decide whether a failure of NATS ends the command.
   const survey = await inspector.survey().catch(toColonnadeError);
   if (survey instanceof ColonnadeError)
     return listHealthProblems([buildUnreportedFinding(survey.message, 'nats', 'vitals', 'streams')]);
-  const { streams, consumers, vitals, storageFault } = survey;
+  const { streams, consumers, vitals, storageFailure } = survey;
   // The probe waits longer than the survey, so a slow service is not taken for a missing one.
   const { services } = await probe;
-  const missing: EvidenceSource[] = storageFault === undefined ? [] : ['streams'];
+  const missing: EvidenceSource[] = storageFailure === undefined ? [] : ['streams'];
   const pinged = services.map(({ name }) => name);
   const silent = findUnresponsiveServices({ services, vitals }, requiredServices);
   const evidence = {
@@ -135,7 +135,7 @@ export async function findHealthProblems(
   };
   const findings = await runHealthChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], evidence);
   warn(findings.flatMap(({ warning }) => warning ?? []));
-  return listHealthProblems([...findings, buildUnreportedFinding(storageFault, ...missing)]);
+  return listHealthProblems([...findings, buildUnreportedFinding(storageFailure, ...missing)]);
 }
 
 const FAILURE_BY_CHECK: Readonly<Record<string, string>> = {
@@ -151,10 +151,10 @@ const UNCHECKED_MESSAGE = 'the store and the exchange were not checked';
  */
 async function findApiFailures({ env, selection, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
-    const { url: primaryUrl, otherUrls = [], token, caFile } = resolveApiSettings(env, selection);
+    const { url: primaryUrl, fallbackUrls = [], token, caFile } = resolveApiSettings(env, selection);
     trustCaFile(caFile);
     const { url, response } = await fetchWithFailover(
-      [primaryUrl, ...otherUrls],
+      [primaryUrl, ...fallbackUrls],
       '/readyz',
       token,
       timeoutMs,

@@ -5,7 +5,7 @@ import type { RepositoryFiles } from '@colonnade/policies';
 import { usageError } from '../errors.ts';
 
 /** Caps git's output, because every file under techniques/ is read into memory. */
-const MAX_MIB = 1024;
+const MAX_GIT_OUTPUT_MIB = 1024;
 
 /**
  * Reads the files under techniques/ from the last commit.
@@ -89,10 +89,14 @@ function listGitEntries(repository: string, args: readonly string[]): string[] {
 
 /** Runs git in a repository, and returns its output. @throws ColonnadeError `misconfigured` with git's own message */
 export function runGit(repository: string, args: readonly string[], input = ''): Buffer {
-  const result = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
+  const result = spawnSync('git', ['-C', repository, ...args], {
+    input,
+    maxBuffer: MAX_GIT_OUTPUT_MIB * 2 ** 20,
+  });
   const code = (result.error as NodeJS.ErrnoException | undefined)?.code;
   if (code === 'ENOENT') throw usageError('this command needs git: install it');
-  if (code === 'ENOBUFS') throw usageError(`${repository}: the techniques are larger than ${MAX_MIB} MiB`);
+  if (code === 'ENOBUFS')
+    throw usageError(`${repository}: the techniques are larger than ${MAX_GIT_OUTPUT_MIB} MiB`);
   if (result.status === 0) return result.stdout;
   throw usageError(`${repository}: git ${args[0]} failed: ${result.stderr?.toString().trim() ?? code}`);
 }

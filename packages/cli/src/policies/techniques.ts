@@ -1,10 +1,10 @@
 import type { Api, OperationResponse } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import {
-  type LibraryEntry,
   parsePolicyDefinition,
   type RepositoryFiles,
   readTechniqueLibrary,
+  type TechniqueLibraryEntry,
 } from '@colonnade/policies';
 import { stringifyOrdered, type ValueObject, valuesIdentical } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -23,8 +23,8 @@ export const REPOSITORY_OPTION = {
   },
 } as const;
 
-const PREFIX = 'technique/';
-type Row = LibraryEntry & { change?: string };
+const TECHNIQUE_PREFIX = 'technique/';
+type Row = TechniqueLibraryEntry & { change?: string };
 
 export const TECHNIQUE_COMMANDS = [
   defineCommand({
@@ -69,7 +69,9 @@ export const TECHNIQUE_COMMANDS = [
         CHANGE: 'change',
       });
       for (const { id } of removedEntries)
-        session.out.note(`${id} stays loaded; to remove it: colonnade pillar delete ${PREFIX}${id} --base`);
+        session.out.note(
+          `${id} stays loaded; to remove it: colonnade pillar delete ${TECHNIQUE_PREFIX}${id} --base`,
+        );
       const changed = rows.filter((row) => isValid(row) && row.change !== 'none');
       if (changed.length > 0 && !dryRun) {
         await confirm('load these changes', yes);
@@ -80,11 +82,11 @@ export const TECHNIQUE_COMMANDS = [
   }),
 ];
 
-function isValid({ faults }: LibraryEntry): boolean {
+function isValid({ faults }: TechniqueLibraryEntry): boolean {
   return faults.length === 0;
 }
 
-function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntry[] {
+function requireLibrary(repository: string, files: RepositoryFiles): TechniqueLibraryEntry[] {
   const entries = readTechniqueLibrary(files);
   if (entries.length > 0) return entries;
   throw usageError(`${repository} has no techniques/CATEGORY/ID/VERSION/technique.yaml: check --repository`);
@@ -94,12 +96,12 @@ function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntr
  * Reads the techniques stored as root pillars that the caller can see, sorted by ID.
  * @throws ColonnadeError from the API
  */
-export async function fetchLoadedTechniques(api: Api): Promise<LibraryEntry[]> {
-  const entries: LibraryEntry[] = [];
+export async function fetchLoadedTechniques(api: Api): Promise<TechniqueLibraryEntry[]> {
+  const entries: TechniqueLibraryEntry[] = [];
   let cursor: string | undefined;
   do {
     const page = await api.call('POST /pillars/search', {
-      body: { scopes: ['base'], name_prefix: PREFIX, cursor },
+      body: { scopes: ['base'], name_prefix: TECHNIQUE_PREFIX, cursor },
     });
     cursor = page.next_cursor ?? undefined;
     for (const pillar of page.items) {
@@ -107,14 +109,14 @@ export async function fetchLoadedTechniques(api: Api): Promise<LibraryEntry[]> {
       const value = asMapping(pillar.value);
       const definition = parsePolicyDefinition(name, value);
       const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
-      entries.push({ id: name.slice(PREFIX.length), path: formatValue(value.path), value, faults });
+      entries.push({ id: name.slice(TECHNIQUE_PREFIX.length), path: formatValue(value.path), value, faults });
     }
   } while (cursor !== undefined);
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
-async function addApiErrors(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
+async function addApiErrors(api: Api, entries: readonly TechniqueLibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
   const { problems } = await importTechniques(api, entries, 'true');
   for (const { line, detail } of problems) {
@@ -125,13 +127,13 @@ async function addApiErrors(api: Api, entries: readonly LibraryEntry[]): Promise
 
 async function importTechniques(
   api: Api,
-  entries: readonly LibraryEntry[],
+  entries: readonly TechniqueLibraryEntry[],
   dry_run?: 'true',
 ): Promise<OperationResponse<'POST /import'>> {
   const records = entries.map(({ id, value }) => ({
     kind: 'pillar',
     tgt_type: 'root',
-    name: PREFIX + id,
+    name: TECHNIQUE_PREFIX + id,
     value,
   }));
   const body = new Blob(records.map((record) => `${stringifyOrdered(record)}\n`)).stream();
@@ -140,7 +142,7 @@ async function importTechniques(
 }
 
 /** Returns `refused`, `new`, `none`, or a list of the fields and files that differ. */
-function describeChange(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string {
+function describeChange(entry: TechniqueLibraryEntry, loaded: readonly TechniqueLibraryEntry[]): string {
   if (!isValid(entry)) return 'refused';
   const loadedEntry = loaded.find(({ id }) => id === entry.id);
   if (loadedEntry === undefined) return 'new';

@@ -7,7 +7,7 @@ export const MAX_PROBLEMS_SHOWN = 100;
 const MAX_NAMES_LISTED = 5;
 
 /** Returns one line for each cause. */
-export function describeFailures(failures: readonly MergeFailure[]): string[] {
+export function describeMergeFailures(failures: readonly MergeFailure[]): string[] {
   return [...Map.groupBy(failures, ({ why }) => why)]
     .slice(0, MAX_PROBLEMS_SHOWN)
     .map(([reason, group]) => `${formatNameList(group.map(({ id }) => id))}: ${reason}`);

@@ -7,7 +7,7 @@ import { EXIT, NotFoundWithHint, refusalError, usageError } from '../errors.ts';
 import { listMastersWithMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { describeFailures, formatSuggestion, type MergeFailure } from './failures.ts';
+import { describeMergeFailures, formatSuggestion, type MergeFailure } from './failures.ts';
 import { createGpgEncryptor } from './gpg.ts';
 import { mergeMinion } from './merge-minion.ts';
 import { revealPillar } from './reveal.ts';
@@ -103,7 +103,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
     );
   }
   if (failures.length === 0) return EXIT.ok;
-  for (const line of describeFailures(failures)) out.note(line);
+  for (const line of describeMergeFailures(failures)) out.note(line);
   out.note(
     `The merge failed for ${failures.length} of ${formatQuantity(count, 'minion')}. Their files hold only an error, so Salt will refuse to run their states. Fix the causes and run the command again, or write those files by hand.`,
   );

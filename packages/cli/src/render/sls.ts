@@ -32,7 +32,7 @@ const STATUS_KEY = 'colonnade';
  * `toSlsName` instead. It reads `opts`, because a minion can forge its `id` grain. The target has two stars so
  * that it doesn't replace the usual target of a top file that includes this one.
  */
-export const TOP_FILE = `#!jinja|yaml
+export const TOP_FILE_CONTENT = `#!jinja|yaml
 # Written by colonnade render. Each minion gets the file in minions/ that is named after its ID, with
 # underscores for dots. If the ID is long, or has characters other than a-z, 0-9, dots and hyphens,
 # the name ends with the ID's SHA-256.
@@ -61,9 +61,9 @@ export function toSlsName(id: string): string {
  * are shared between minions, so it reuses the last text of each name.
  * @throws ColonnadeError `unprocessable` for a pillar that an SLS file cannot hold
  */
-export function createSlsWriter(): (minion: RenderedMinion) => string {
+export function createSlsFormatter(): (minion: RenderedMinion) => string {
   const lastByName = new Map<string, { outline: Value; text: string }>();
-  const write = (name: string, value: Value, isMarked: boolean): string => {
+  const formatEntry = (name: string, value: Value, isMarked: boolean): string => {
     const json = typeof value === 'object' && value !== null ? getRawJson(value) : undefined;
     const parsed = json === undefined ? value : parseValue(json, ANY_DEPTH);
     const outline = isMarked ? parsed : valueToOutline(parsed);
@@ -82,8 +82,8 @@ export function createSlsWriter(): (minion: RenderedMinion) => string {
     const texts = Object.keys(pillar)
       .filter((name) => name !== STATUS_KEY)
       .sort(compareCodePoints)
-      .map((name) => write(name, pillar[name] ?? null, marked.includes(name)));
-    if (status !== undefined) texts.push(write(STATUS_KEY, status, false));
+      .map((name) => formatEntry(name, pillar[name] ?? null, marked.includes(name)));
+    if (status !== undefined) texts.push(formatEntry(STATUS_KEY, status, false));
     // Without the closing `...`, the gpg renderer would strip the final newline of a multiline string.
     return `# The pillar of ${valueToYaml(id)}${texts.join('') || '{}\n'}...\n`;
   };

@@ -13,7 +13,7 @@ import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
 import { createFileErrorHandler, refusalError } from '../errors.ts';
 import { formatNameList } from './failures.ts';
-import { createSlsWriter, type RenderedMinion, TOP_FILE, toSlsName } from './sls.ts';
+import { createSlsFormatter, type RenderedMinion, TOP_FILE_CONTENT, toSlsName } from './sls.ts';
 
 type Options = {
   signal: AbortSignal;
@@ -85,7 +85,7 @@ async function writeDraft(
     checksums.push(formatChecksumLine(file, text));
     return writeFile(path.join(draft, file), text, { flag: 'wx' });
   };
-  const formatSls = createSlsWriter();
+  const formatSls = createSlsFormatter();
   mkdirSync(path.join(draft, MINIONS_DIR));
   for await (const minion of minions) {
     const yaml = formatSls(minion);
@@ -95,7 +95,7 @@ async function writeDraft(
     signal.throwIfAborted();
   }
   const count = checksums.length;
-  await add(TOP_FILE_NAME, TOP_FILE);
+  await add(TOP_FILE_NAME, TOP_FILE_CONTENT);
   if (secrets !== undefined) checksums.unshift(`${SECRETS_HEADER_PREFIX}${secrets.master}`);
   await writeFile(path.join(draft, CHECKSUMS_FILE), `${checksums.join('\n')}\n`);
   return count;
@@ -107,12 +107,12 @@ function assertNoForeignFiles(folder: string): void {
   const has = (file: string) => existsSync(path.join(folder, file));
   const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
   if (names.length === 0) return;
-  if (!has(CHECKSUMS_FILE) && !(has(TOP_FILE_NAME) && read(TOP_FILE_NAME) === TOP_FILE))
+  if (!has(CHECKSUMS_FILE) && !(has(TOP_FILE_NAME) && read(TOP_FILE_NAME) === TOP_FILE_CONTENT))
     throw refusalError(
       `${folder} contains files that colonnade render did not write. Choose a new or empty folder.`,
     );
   const knownChecksums = new Set([
-    formatChecksumLine(TOP_FILE_NAME, TOP_FILE),
+    formatChecksumLine(TOP_FILE_NAME, TOP_FILE_CONTENT),
     ...(has(CHECKSUMS_FILE) ? read(CHECKSUMS_FILE).split('\n') : []),
   ]);
   const editedFileError = (file: string) =>

@@ -112,7 +112,7 @@ type ServerEvent = { name: string; id: string; data: { clock?: bigint; changed?:
  * The size limit for an event. It is twice the backlog that the API buffers for a client, so no valid event can reach
  * it.
  */
-const MAX_CHARS = 2 * LIMITS.changeBacklogBytes;
+const MAX_EVENT_CHARS = 2 * LIMITS.changeBacklogBytes;
 
 /**
  * Yields server-sent events (HTML Living Standard, 9.2) as they arrive, skipping comments.
@@ -125,7 +125,7 @@ async function* readEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<Serv
     text += decoder.decode(chunk, { stream: true });
     const blocks = text.split(/\r?\n\r?\n/u);
     text = blocks.pop() ?? '';
-    if (text.length > MAX_CHARS)
+    if (text.length > MAX_EVENT_CHARS)
       throw new ColonnadeError('internal', 'the change stream contains an incomplete event');
     for (const block of blocks) {
       const event = parseEvent(block);

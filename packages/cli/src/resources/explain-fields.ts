@@ -11,15 +11,18 @@ import {
 } from '@colonnade/value/outline';
 import { formatPillarValue, formatValue } from '../terminal/results.ts';
 
-type Key = OperationResponse<'GET /explain'>['keys'][number];
-type Origin = Key['winner'];
+type ExplainedKey = OperationResponse<'GET /explain'>['keys'][number];
+type Origin = ExplainedKey['winner'];
 type DisplayOptions = { showsLayers: boolean; omitsValues: boolean };
 
 /** Longer values, such as certificates, overflow their column instead of widening it. */
 const MAX_COLUMN_WIDTH = 40;
 
 /** Formats one row per field: its path, the value the minion gets, and the source of that value. */
-export function formatKeyLines(keys: readonly Key[], { showsLayers, omitsValues }: DisplayOptions): string[] {
+export function formatExplainedKeys(
+  keys: readonly ExplainedKey[],
+  { showsLayers, omitsValues }: DisplayOptions,
+): string[] {
   const groups = keys.map((key) => ({ key, rows: buildRows(key, omitsValues) }));
   const allRows = groups.flatMap(({ rows }) => rows);
   const getColumnWidth = (cell: 'path' | 'value') =>
@@ -37,7 +40,7 @@ export function formatKeyLines(keys: readonly Key[], { showsLayers, omitsValues 
   ]);
 }
 
-function buildRows(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'source', string>[] {
+function buildRows(key: ExplainedKey, omitsValues: boolean): Record<'path' | 'value' | 'source', string>[] {
   const { name, winner, overrode, purged, hidden } = key;
   const origins = [winner, ...overrode];
   const fields = key.fields?.length ? key.fields : splitIntoFields(key);
@@ -67,7 +70,14 @@ function buildRows(key: Key, omitsValues: boolean): Record<'path' | 'value' | 's
 }
 
 /** Splits a value without markers into fields, because pillar-api does that only for outlines. */
-function splitIntoFields({ value, is_secret, winner, overrode, merge, paths = [] }: Key): ExplainedField[] {
+function splitIntoFields({
+  value,
+  is_secret,
+  winner,
+  overrode,
+  merge,
+  paths = [],
+}: ExplainedKey): ExplainedField[] {
   const allScopes = (merge === undefined ? [winner] : [winner, ...overrode])
     .map(({ pillarenv }) => pillarenv)
     .reverse();
@@ -82,7 +92,7 @@ function splitIntoFields({ value, is_secret, winner, overrode, merge, paths = []
   return split(valueToOutline(value), [], allScopes);
 }
 
-function formatLayerLines({ winner, overrode, merge }: Key): string[] {
+function formatLayerLines({ winner, overrode, merge }: ExplainedKey): string[] {
   return [winner, ...overrode].map((origin, i) => {
     const { pid, version, by, at, value, reason } = origin;
     const parts = [

@@ -9,7 +9,7 @@ import { formatGenerationLines, formatPolicyLines } from '../policies/explain.ts
 import { readTaggedDocument } from '../terminal/input.ts';
 import { parseClockOrTime, toOptionalList } from '../terminal/option-values.ts';
 import { showLines } from '../terminal/results.ts';
-import { formatKeyLines } from './explain-fields.ts';
+import { formatExplainedKeys } from './explain-fields.ts';
 
 type Explanation = OperationResponse<'GET /explain'>;
 type Changes = OperationBody<'POST /explain/preview'>['changes'];
@@ -128,7 +128,7 @@ export function formatExplanation(
       ? items.join(separator)
       : `${items.length} ${noun} (--layers lists them)`;
   const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
-  const lines = formatKeyLines(matchingKeys, { showsLayers, omitsValues });
+  const lines = formatExplainedKeys(matchingKeys, { showsLayers, omitsValues });
   const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
   const byRule =
     ruleCollections === undefined

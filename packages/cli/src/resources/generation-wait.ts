@@ -7,11 +7,11 @@ const POLL_INTERVAL_MS = 500;
 /**
  * Waits for the generation that includes the latest request, and reports its progress.
  * @returns the generation's ID
- * @throws ColonnadeError `expired` after `limitS` seconds
+ * @throws ColonnadeError `expired` after `timeoutS` seconds
  */
-export async function waitForGeneration(session: Session, limitS: number): Promise<string> {
+export async function waitForGeneration(session: Session, timeoutS: number): Promise<string> {
   const poll = () => session.api().call('GET /generations/current');
-  const deadlineMs = performance.now() + limitS * 1000;
+  const deadlineMs = performance.now() + timeoutS * 1000;
   const first = await poll();
   // If the request is still pending, this generation started too early to include it.
   const initialId = first.running?.id ?? first.last ?? '';
@@ -29,6 +29,6 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
   }
   throw new ColonnadeError(
     'expired',
-    `the generation is still running after ${limitS} s; see "colonnade generation status"`,
+    `the generation is still running after ${timeoutS} s; see "colonnade generation status"`,
   );
 }

@@ -5,7 +5,7 @@ import { describeGeneration, describeGenerationProgress } from '../descriptions/
 import { formatValue, getAllFields, type OutputField, showResult } from '../terminal/results.ts';
 import { waitForGeneration } from './generation-wait.ts';
 
-const WAIT_S = 3600;
+const WAIT_TIMEOUT_S = 3600;
 
 export const GENERATION_COMMANDS = [
   defineApiCommand('generation get', {
@@ -55,7 +55,7 @@ export const GENERATION_COMMANDS = [
         return session.json
           ? await session.out.json({ asked: true })
           : session.out.note('generation requested');
-      const id = await waitForGeneration(session, WAIT_S);
+      const id = await waitForGeneration(session, WAIT_TIMEOUT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
       await showResult(session, generation, getGenerationFields, describeGeneration);
       if (generation.status !== 'failed') return;

@@ -50,7 +50,7 @@ export const HISTORY_COMMANDS = [
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
-    print: (session, diff) => showLines(session, diff, formatDiffLines),
+    print: (session, diff) => showLines(session, diff, formatPillarDiff),
   }),
   defineCommand({
     path: 'history',
@@ -208,12 +208,12 @@ export function formatVersionValue(version: PillarVersionResponse): string {
 }
 
 /** Formats the response of `GET /pillars/:pid/diff` for display. */
-export function formatDiffLines(diff: PillarDiff): string[] {
+export function formatPillarDiff(diff: PillarDiff): string[] {
   const { from: before, to: after, value_changed, changes, changes_more } = diff;
   if (before.clock === after.clock)
-    return [`+++ ${formatVersion(after)}`, 'no other version to compare with'];
+    return [`+++ ${formatVersionHeading(after)}`, 'no other version to compare with'];
   const hasMarkers = before.hidden !== undefined || after.hidden !== undefined;
-  const lines = [`--- ${formatVersion(before)}`, `+++ ${formatVersion(after)}`];
+  const lines = [`--- ${formatVersionHeading(before)}`, `+++ ${formatVersionHeading(after)}`];
   if (before.pillarenv !== after.pillarenv)
     lines.push(`moved from ${formatTarget(before)} to ${formatTarget(after)}`);
   if (Boolean(before.hidden) !== Boolean(after.hidden) && value_changed !== null && after.op !== 'delete')
@@ -236,7 +236,7 @@ function describeEmptyDiff({ from, to, value_changed, changes_more }: PillarDiff
   return "the secret may have been replaced; encrypted values can't be compared";
 }
 
-function formatVersion({ clock, at, by, op, name }: PillarDiff['to']): string {
+function formatVersionHeading({ clock, at, by, op, name }: PillarDiff['to']): string {
   return `${name}  clock ${clock}  ${at}  ${op} by ${formatValue(by)}`;
 }
 

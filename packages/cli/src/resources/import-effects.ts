@@ -14,7 +14,7 @@ type Row = Effects['changes'][number] & { reason?: string };
 const MAX_MINIONS_SHOWN = 3;
 
 /** Shows how an import affects minions, with broken references first. People get a plan's rows, and scripts a table. */
-export async function showEffects(
+export async function showImportEffects(
   session: Session,
   rawEffects: Effects,
   rawOutcome: OperationResponse<'POST /import'>['outcome'],

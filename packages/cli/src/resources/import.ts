@@ -11,7 +11,7 @@ import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 import { type Columns, formatValue, showTableIfAny } from '../terminal/results.ts';
-import { showEffects } from './import-effects.ts';
+import { showImportEffects } from './import-effects.ts';
 
 type Report = OperationResponse<'POST /import'>;
 /** A row in the report table, which is either a change or a problem. */
@@ -197,7 +197,7 @@ export async function showImportReport(
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} unchanged`);
   }
   if (nonzeroCounts.length + problems.length === 0) out.note('the file has no records to import');
-  if (report.effects !== undefined) await showEffects(session, report.effects, report.outcome);
+  if (report.effects !== undefined) await showImportEffects(session, report.effects, report.outcome);
   if (!report.acceptable) out.note('nothing was imported, because a record was refused');
 }
 

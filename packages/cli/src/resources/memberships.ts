@@ -11,7 +11,7 @@ import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirmEffect } from '../terminal/prompt.ts';
 import { formatValue, showTableIfAny } from '../terminal/results.ts';
-import { liftStops } from './minion-stops.ts';
+import { planStopLifting } from './minion-stops.ts';
 import { type ModelMinion, readGrantedPillars, readModelMinion } from './model-minion.ts';
 
 const ARGS = {
@@ -31,7 +31,7 @@ const ADD_OPTIONS = {
 } as const;
 const BULK_HELP =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
-const MAX_CHECKED = 100;
+const MAX_PREVIEWED_MINIONS = 100;
 
 type MembershipInput = {
   args: Arguments<typeof ARGS>;
@@ -131,7 +131,8 @@ async function changeMany(
   const model = like === undefined ? undefined : await readModelMinion(session.api(), args.master, like);
   for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
-  const liftingCollections = model && (await findLiftingCollections(session, model, minions, collection));
+  const liftingCollections =
+    model && (await findLiftingCollectionsByMinion(session, model, minions, collection));
   const changes = minions.flatMap(
     ({ master, id, etag, collections: before, warnings }): MembershipChange[] => {
       const after = applyAction(
@@ -166,7 +167,7 @@ async function changeMany(
 }
 
 /** Returns, by minion, the further collections that lift its stops. */
-async function findLiftingCollections(
+async function findLiftingCollectionsByMinion(
   session: Session,
   model: ModelMinion,
   minions: readonly Target[],
@@ -176,7 +177,7 @@ async function findLiftingCollections(
   for (const minion of minions) {
     const explicitCollections = applyAction('add', [...model.collections, ...minion.collections], added);
     const { collections, warnings } = await retryIfRateLimited(session, () =>
-      liftStops(session.api(), model, minion, explicitCollections),
+      planStopLifting(session.api(), model, minion, explicitCollections),
     );
     for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
     liftingCollections.set(minion.id, collections);
@@ -279,9 +280,9 @@ async function previewSample(session: Session, changes: readonly MembershipChang
   const orderedChanges = [...new Set([...firstOfEachKind, ...changes])];
   const minionsByWarning = new Map<string, string[]>();
   let checkedCount = 0;
-  let reason = `a dry run checks up to ${MAX_CHECKED}`;
+  let reason = `a dry run checks up to ${MAX_PREVIEWED_MINIONS}`;
   try {
-    for (const { master, id, after: collections } of orderedChanges.slice(0, MAX_CHECKED)) {
+    for (const { master, id, after: collections } of orderedChanges.slice(0, MAX_PREVIEWED_MINIONS)) {
       const body = { master, minion_id: id, collections, with_rules: true, values: 'omit' } as const;
       const preview = await retryIfRateLimited(session, () =>
         session.api().call('POST /explain/preview', { body }),

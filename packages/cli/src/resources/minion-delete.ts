@@ -9,10 +9,10 @@ import { parseSpanSeconds } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getAllFields, showResult, showTableIfAny } from '../terminal/results.ts';
-import { checkEmptyList } from './minion-selection.ts';
+import { checkEmptyMinionList } from './minion-selection.ts';
 
-const GET = 'GET /masters/:master/minions/:id';
-const DELETE = 'DELETE /masters/:master/minions/:id';
+const GET_MINION = 'GET /masters/:master/minions/:id';
+const DELETE_MINION = 'DELETE /masters/:master/minions/:id';
 const OPTIONS = {
   unseen: { value: 'SPAN', help: 'delete the minions that have made no request for this long, such as 30d' },
   gone: { help: 'with --unseen: only those whose Salt key has been gone for that long too' },
@@ -41,7 +41,7 @@ const PER_MINION_ERROR_CODES: readonly ErrorCode[] = [
 type Minion = ResponseItem<'GET /minions'>;
 type DeleteOptions = Options<typeof OPTIONS>;
 /** `isGone` means that the key has been gone for the whole span. */
-type Step = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
+type DeletionStep = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
 
 export const MINION_DELETE_COMMANDS = [
   defineCommand({
@@ -60,7 +60,7 @@ export const MINION_DELETE_COMMANDS = [
       ['minion delete --unseen 30d --dry-run', 'preview a cleanup'],
       ['minion delete --unseen 30d --yes', 'from cron: only minions whose key has been gone for 30 days'],
     ],
-    calls: DELETE,
+    calls: DELETE_MINION,
     async run(session, { args: { master, id }, options }) {
       const { unseen } = options;
       if (unseen !== undefined && id === undefined)
@@ -82,8 +82,8 @@ async function deleteNamed(
     throw usageError('--gone and --dry-run need --unseen instead of a minion');
   const api = session.api();
   await confirm(`delete minion ${params.id}`, options.yes);
-  const etag = options['if-match'] ?? (await api.call(GET, { params })).etag;
-  await api.call(DELETE, { params, headers: buildConditionalHeaders(etag) });
+  const etag = options['if-match'] ?? (await api.call(GET_MINION, { params })).etag;
+  await api.call(DELETE_MINION, { params, headers: buildConditionalHeaders(etag) });
   await showResult(session, { id: params.id }, getAllFields);
 }
 
@@ -121,7 +121,7 @@ async function planDeletions(
   master: string | undefined,
   span: string,
   { gone: onlyGone, yes }: DeleteOptions,
-): Promise<Step[]> {
+): Promise<DeletionStep[]> {
   const api = session.api();
   const query = { master, unseen_s: parseSpanSeconds('unseen', span) };
   const goneMinions = await api.readAll('GET /minions', { ...query, gone_s: query.unseen_s });
@@ -130,7 +130,7 @@ async function planDeletions(
     // Unlike the list of all minions, this one fails for a mistyped master.
     if (master !== undefined)
       await api.call('GET /masters/:master/minions', { params: { master }, query: { limit: '1' } });
-    await checkEmptyList(session, query);
+    await checkEmptyMinionList(session, query);
   }
   const goneSince = new Map(goneMinions.map((minion) => [formatMinion(minion), minion.key_gone_since]));
   return minions.map((minion) => {
@@ -144,7 +144,7 @@ async function planDeletions(
   });
 }
 
-function describeDeletion(deletions: readonly Step[], span: string): string {
+function describeDeletion(deletions: readonly DeletionStep[], span: string): string {
   const uncertainCount = deletions.filter(({ isGone }) => !isGone).length;
   const including =
     uncertainCount === 0 ? '' : `, including ${uncertainCount} whose Salt key has not been gone for ${span}`;
@@ -155,7 +155,7 @@ function describeDeletion(deletions: readonly Step[], span: string): string {
  * Changes the step of each refused minion to `keep`.
  * @returns the exit code
  */
-async function deleteAll(session: Session, deletions: readonly Step[]): Promise<number> {
+async function deleteAll(session: Session, deletions: readonly DeletionStep[]): Promise<number> {
   let code: number = EXIT.ok;
   for (const [index, step] of deletions.entries()) {
     const count = `${index} of ${formatQuantity(deletions.length, 'minion')}`;
@@ -180,7 +180,7 @@ async function deleteAll(session: Session, deletions: readonly Step[]): Promise<
 /** A host can come back while the user reads the list, which doesn't change its ETag. */
 async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void> {
   const params = { master: minion.master, id: minion.id };
-  const latest = await retryIfRateLimited(session, () => session.api().tryCall(GET, { params }));
+  const latest = await retryIfRateLimited(session, () => session.api().tryCall(GET_MINION, { params }));
   if (latest === undefined) return;
   const evidence = ['unseen_since', 'key_gone_since', 'master_silent_since'] as const;
   if (evidence.some((field) => latest[field] !== minion[field]))
@@ -189,13 +189,13 @@ async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void
       'its last request, its key or its master has changed since it was listed',
     );
   await retryIfRateLimited(session, () =>
-    session.api().call(DELETE, { params, headers: buildConditionalHeaders(minion.etag) }),
+    session.api().call(DELETE_MINION, { params, headers: buildConditionalHeaders(minion.etag) }),
   );
 }
 
 const formatMinion = ({ master, id }: Minion): string => `${master}/${id}`;
 
-function toStepRow({ minion: { master, id, unseen_since, key_gone_since }, action, reason }: Step) {
+function toStepRow({ minion: { master, id, unseen_since, key_gone_since }, action, reason }: DeletionStep) {
   return {
     master,
     id,

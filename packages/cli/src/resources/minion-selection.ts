@@ -22,7 +22,7 @@ export function readMinions(
  * Explains why a list is empty, if the reason may not be the one that the user expects. Without `state`, it only warns.
  * @throws ColonnadeError `not_found` | `forbidden` if there was no minion to check
  */
-export async function checkEmptyList({ api, out }: Session, selection: Selection): Promise<void> {
+export async function checkEmptyMinionList({ api, out }: Session, selection: Selection): Promise<void> {
   const warn = (text: string) => out.note(`warning: ${text}`);
   const { state } = selection;
   if (state === undefined)

@@ -21,7 +21,12 @@ type Minion = {
  * warnings describe the stops that remain.
  * @param explicitCollections the minion's explicit memberships, including the copied ones
  */
-export async function liftStops(api: Api, model: ModelMinion, minion: Minion, explicitCollections: string[]) {
+export async function planStopLifting(
+  api: Api,
+  model: ModelMinion,
+  minion: Minion,
+  explicitCollections: string[],
+) {
   const result = { collections: [] as string[], warnings: [] as string[] };
   if (!model.hasStops) return result;
   const stops = await readStops(api, model, minion, explicitCollections);
@@ -115,7 +120,7 @@ async function readStops(api: Api, { master }: ModelMinion, { id }: Minion, coll
 /** Every minion and every stop of one command needs the same collections. */
 const filesByModel = new WeakMap<ModelMinion, { fileCollections: string[]; pillars: Pillar[] }>();
 
-async function readFiles(api: Api, model: ModelMinion) {
+async function readFileCollections(api: Api, model: ModelMinion) {
   const fileCollections: string[] = [];
   for (const id of model.byRule.filter((collectionId) => collectionId.startsWith(`${model.master}.sls.`)))
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(SINGLE_HOST_SUFFIX))
@@ -132,7 +137,7 @@ async function findLiftingCollections(
   minion: Minion,
   stop: string,
 ): Promise<string[]> {
-  const { fileCollections, pillars } = filesByModel.get(model) ?? (await readFiles(api, model));
+  const { fileCollections, pillars } = filesByModel.get(model) ?? (await readFileCollections(api, model));
   const liftingCollections = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);

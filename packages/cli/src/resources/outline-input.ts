@@ -20,7 +20,7 @@ import {
 } from '@colonnade/value/outline';
 import type { OptionSpec, Options } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { readValue, type ValueOptions } from '../terminal/input.ts';
+import { readPillarValue, type ValueOptions } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 import { askHiddenTwice, canAsk } from '../terminal/prompt.ts';
 
@@ -55,10 +55,14 @@ export function listContentOptions(options: ContentOptions): string[] {
  * Reads the new outline from the options or from the input.
  * @throws ColonnadeError `misconfigured` | `too_large` | `value_invalid`
  */
-export async function readContent(out: Output, options: ContentOptions, allowEmpty = false): Promise<Value> {
+export async function readPillarContent(
+  out: Output,
+  options: ContentOptions,
+  allowEmpty = false,
+): Promise<Value> {
   const name = MARKER_NAMES.find((option) => options[option] !== undefined);
   if (name === undefined)
-    return await readValue(out, options, { isSecret: options.secret, allowEmpty: allowEmpty });
+    return await readPillarValue(out, options, { isSecret: options.secret, allowEmpty });
   const conflictingOption = listContentOptions(options).find((option) => option !== name);
   if (conflictingOption !== undefined)
     throw usageError(`use either --${name} or --${conflictingOption}, not both`);

@@ -23,7 +23,7 @@ function findMarkersByTag(outline: Value, tag: FoundMarker['tag']): FoundMarker[
 }
 
 /** Describes the secret fields and generated values that a write would lose, as phrases to follow the word "drop". */
-export function describeLosses(before: Value, after: Value): string[] {
+export function describeOutlineLosses(before: Value, after: Value): string[] {
   const ids = new Set(findMarkersByTag(after, '!sealed').map(({ marker }) => getMarkerContent(marker)));
   const rewritten = new Set(findMarkersByTag(after, '!secret').map(({ path }) => formatFieldPath(path)));
   const fields = findMarkersByTag(before, '!sealed').filter(

@@ -18,7 +18,12 @@ import type { Output } from '../terminal/output.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { askForSecrets } from './outline-input.ts';
-import { describeLosses, findRecipesOnlyIn, formatMarkerPaths, sealsPlainValue } from './outline-losses.ts';
+import {
+  describeOutlineLosses,
+  findRecipesOnlyIn,
+  formatMarkerPaths,
+  sealsPlainValue,
+} from './outline-losses.ts';
 import { resolvePid, type TargetOptions } from './target.ts';
 
 /**
@@ -81,7 +86,7 @@ export async function writeOutline(
 ): Promise<void> {
   const { out } = session;
   const before = isWholeSecret(pillar) ? null : requirePillarOutline(pillar);
-  const losses = describeLosses(before, desired);
+  const losses = describeOutlineLosses(before, desired);
   if (losses.length > 0) await confirm(`drop ${losses.join(', and ')}`, yes);
   const outline = stripGeneratedState(await askForSecrets(desired, before));
   if (sealsPlainValue(before, outline)) await confirmLoss(out, describeHistoryLoss(pillar.name), yes);

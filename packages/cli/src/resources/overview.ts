@@ -50,8 +50,8 @@ const CHANGE_COLUMNS = {
   OP: 'op',
   TARGET: TARGET_COLUMN,
   NAME: 'name',
-  BEFORE: ({ previous }: { previous?: PillarVersionResponse | undefined }) => formatVersion(previous),
-  AFTER: formatVersion,
+  BEFORE: ({ previous }: { previous?: PillarVersionResponse | undefined }) => formatValueCell(previous),
+  AFTER: formatValueCell,
 } as const;
 
 export const OVERVIEW_COMMANDS = [
@@ -266,6 +266,6 @@ function parseTimeRange({ since, until }: Record<'since' | 'until', string | und
   };
 }
 
-function formatVersion(version: PillarVersionResponse | undefined): string {
+function formatValueCell(version: PillarVersionResponse | undefined): string {
   return version === undefined || version.op === 'delete' ? '-' : formatVersionValue(version);
 }

@@ -131,11 +131,11 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
 async function readDraft(file: string): Promise<ParsedInput | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-    const typed = parseUserInput(await readFile(file), asOutlineYaml, limits);
-    const problem = await removeSecrets(file, typed.value);
+    const parsed = parseUserInput(await readFile(file), asOutlineYaml, limits);
+    const problem = await removeSecrets(file, parsed.value);
     if (problem !== undefined) return problem;
-    checkOutline(typed.value, LIMITS.valueDepth);
-    return typed;
+    checkOutline(parsed.value, LIMITS.valueDepth);
+    return parsed;
   } catch (error) {
     if (error instanceof ValueError) return error.message;
     throw error;

@@ -25,7 +25,7 @@ import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { readValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
+import { readPillarValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
@@ -147,7 +147,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
   const api = session.api();
   const request = buildConditionalRequest(pillar);
   // Prompt only now that we know there is a secret to replace.
-  const content = await readValue(session.out, options, { isSecret: true });
+  const content = await readPillarValue(session.out, options, { isSecret: true });
   const plainValue = outlineToValue(content);
   if (plainValue === undefined) {
     await confirm(`turn the whole secret ${pillar.name} into secret fields`, options.yes);
@@ -180,7 +180,7 @@ async function replaceField(
   const { value: oldValue } = requireField(before, keys);
   if (getMarkerTag(oldValue) !== '!sealed')
     throw new ColonnadeError('conflict', describeUnreplaceableField(pillar, keys, oldValue));
-  const content = await readValue(session.out, options, { isSecret: true });
+  const content = await readPillarValue(session.out, options, { isSecret: true });
   const request = { params: { pid: pillar.pid }, query: { field: formatFieldPath(keys) || undefined } };
   const type = (await session.api().tryCall('GET /pillars/:pid/type', request))?.type ?? undefined;
   const value = coerceToOldType(session.out, content, type, options);

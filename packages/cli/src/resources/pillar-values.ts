@@ -27,7 +27,7 @@ import {
   listContentOptions,
   MARKER_OPTIONS,
   parsePathOption,
-  readContent,
+  readPillarContent,
   withUsageErrors,
 } from './outline-input.ts';
 import {
@@ -77,7 +77,7 @@ export const PILLAR_VALUE_COMMANDS = [
     async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
       printNameWarning(out, name);
-      const content = await readContent(out, options, !options.secret);
+      const content = await readPillarContent(out, options, !options.secret);
       return { ...target, name, ...(await buildNewContent(out, content, options)) };
     },
     async print(session, pillar, _input, { value = null, is_secret, outline = null }) {
@@ -161,7 +161,7 @@ export const PILLAR_VALUE_COMMANDS = [
       };
       if (keys !== undefined) {
         const before = requirePillarOutline(pillar);
-        const content = await readContent(session.out, options);
+        const content = await readPillarContent(session.out, options);
         const value = secret ? asSecretFields(session.out, content) : content;
         assertNoPlainOverSecret(before, keys, value);
         await write(withUsageErrors('--field', () => setField(before, keys, value)));
@@ -170,7 +170,7 @@ export const PILLAR_VALUE_COMMANDS = [
       }
       if (hidden !== undefined && listContentOptions(options).length === 0)
         return await write(requirePillarOutline(pillar));
-      const content = await readContent(session.out, options);
+      const content = await readPillarContent(session.out, options);
       const value = outlineToValue(content);
       if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
         // Send the request anyway, so that pillar-api refuses it and records the attempt.

@@ -13,7 +13,7 @@ import { withProtectedMinions } from '@colonnade/value/changes';
 import { defineApiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { checkDigest } from '../files/digest.ts';
+import { assertValidDigest } from '../files/digest.ts';
 import { formatPlanText, formatReviewSections, getPlanWarning } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -75,7 +75,7 @@ export const PROPOSAL_COMMANDS = [
     examples: [['proposal approve 0my5sy05jf91 --apply', 'review, approve and apply it']],
     calls: ['POST /proposals/:id/approve', 'POST /proposals/:id/apply'],
     async run(session, { args: params, options }) {
-      checkDigest(options.confirm, 'proposal get');
+      assertValidDigest(options.confirm, 'proposal get');
       const api = session.api();
       const proposal = await api.call('GET /proposals/:id', { params });
       const plan = await api.call('GET /proposals/:id/effects', { params });

@@ -65,7 +65,7 @@ export const PROTECTION_COMMANDS = [
         tokens: [...token],
       };
     },
-    print: showSaved,
+    print: showSavedProtection,
   }),
   defineCommand({
     path: 'protection trust',
@@ -94,7 +94,7 @@ export const PROTECTION_COMMANDS = [
         body: { collection, approvers, approvals, via, on_call, ...added },
         headers: buildConditionalHeaders(before.etag),
       });
-      await showSaved(session, saved);
+      await showSavedProtection(session, saved);
     },
   }),
   defineApiCommand('protection delete', {
@@ -131,7 +131,7 @@ export const PROTECTION_COMMANDS = [
   }),
 ];
 
-async function showSaved(
+async function showSavedProtection(
   session: Session,
   protection: OperationResponse<'PUT /protections/:id'>,
 ): Promise<void> {

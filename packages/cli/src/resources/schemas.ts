@@ -7,7 +7,7 @@ import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { readDocument } from '../terminal/input.ts';
 import { type OutputField, showResult } from '../terminal/results.ts';
-import { formatTime } from '../terminal/times.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
 
 type Schema = OperationResponse<'GET /schemas/:id'>;
 
@@ -112,7 +112,7 @@ function getSchemaFields(schema: Schema): OutputField[] {
 
 async function showSchema(session: Session, schema: Schema): Promise<void> {
   await showResult(session, schema, getSchemaFields, ({ name, required, updated_at, updated_by }) => ({
-    fields: { name, scope: formatScope(schema), required, changed: formatTime(updated_at, updated_by) },
+    fields: { name, scope: formatScope(schema), required, changed: formatAgeAndTime(updated_at, updated_by) },
   }));
   if (!session.json) await session.out.write(`\n${valueToYaml(schema.schema)}`);
 }

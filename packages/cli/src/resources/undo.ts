@@ -14,7 +14,7 @@ import {
   isWholeSecret,
   showResult,
 } from '../terminal/results.ts';
-import { formatDiffLines, type PillarDiff } from './history.ts';
+import { formatPillarDiff, type PillarDiff } from './history.ts';
 import { findRevivedMarkers, formatMarkerPaths } from './outline-losses.ts';
 import { getPillarTarget, PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
@@ -88,7 +88,7 @@ export const UNDO_COMMANDS = [
           ? [
               `the last change created ${diff.to.name} (by ${diff.to.by}, at ${diff.to.at}), so undoing it deletes the pillar`,
             ]
-          : ['the last change:', ...formatDiffLines(diff)];
+          : ['the last change:', ...formatPillarDiff(diff)];
       for (const line of lines) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
       const describeRevived = isRestore

@@ -7,7 +7,7 @@ import { HELP_SECTIONS } from './help-sections.ts';
 const COMMANDS = await loadCommands();
 
 const parseOptions = async (line: string) =>
-  (await parseCommandLine(COMMANDS, '', line.split(' ')))?.given.options;
+  (await parseCommandLine(COMMANDS, '', line.split(' ')))?.input.options;
 
 test('every command is listed under exactly one task', () => {
   const words = new Set(COMMANDS.map(({ path }) => path[0]));

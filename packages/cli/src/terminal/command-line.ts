@@ -7,7 +7,7 @@ import { adaptToLocale } from './escape.ts';
 import { findHelpSection, sortByHelpSection } from './help-sections.ts';
 import { SECRET_IN_COMMAND_LINE } from './input.ts';
 
-export type ParsedCommandLine = { command: Command; given: CommandInput; globals: GlobalOptions };
+export type ParsedCommandLine = { command: Command; input: CommandInput; globals: GlobalOptions };
 export type GlobalOptions = {
   json: boolean;
   csv: boolean;
@@ -203,7 +203,7 @@ function addCommand(
     });
     onParsed({
       command,
-      given: { args, options: Object.fromEntries(values) } as CommandInput,
+      input: { args, options: Object.fromEntries(values) } as CommandInput,
       globals: {
         json: getOption('json') === true,
         csv: getOption('csv') === true,

@@ -90,13 +90,13 @@ async function fetchNameCandidates(
   const command = commands.find((candidate) => candidate.path.every((word, i) => words[i] === word));
   if (command === undefined) return [];
   const fields = pairWordsWithFields(command, words.slice(command.path.length));
-  const [field = '', start = ''] = fields.pop() ?? [];
+  const [field = '', prefix = ''] = fields.pop() ?? [];
   const { profile, url, master } = Object.fromEntries(fields);
   const { api } = createSession(env, AbortSignal.timeout(API_TIMEOUT_MS), { json: false, profile, url });
   const kind = getResourceKind(command, field);
-  const names = await fetchResourceNames(api, commands, kind, { start, master });
+  const names = await fetchResourceNames(api, commands, kind, { prefix, master });
   return names
-    .filter((word) => word.startsWith(start) && SHELL_SAFE_NAME.test(word))
+    .filter((word) => word.startsWith(prefix) && SHELL_SAFE_NAME.test(word))
     .map((word) => ({ word, help: kind }));
 }
 

@@ -4,12 +4,12 @@ import { getConfirmationFormatter } from './confirmations.ts';
 
 test('an acknowledgment asks for another only while the emergency is still waiting', () => {
   const call = [{ path: ['proposal', 'acknowledge'] }, { args: { id: 'e1' } }];
-  const confirm = getConfirmationFormatter(
+  const formatConfirmation = getConfirmationFormatter(
     ...(call as unknown as Parameters<typeof getConfirmationFormatter>),
   );
-  assert.equal(confirm?.({ state: 'overridden', waiting: false }), 'Acknowledged emergency e1');
+  assert.equal(formatConfirmation?.({ state: 'overridden', waiting: false }), 'Acknowledged emergency e1');
   assert.equal(
-    confirm?.({ state: 'overridden', waiting: true }),
+    formatConfirmation?.({ state: 'overridden', waiting: true }),
     'Acknowledged emergency e1; it still needs another acknowledgment',
   );
 });

@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { isMapping, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { escapeLine } from './escape.ts';
 import type { Output } from './output.ts';
-import { formatTime } from './times.ts';
+import { formatAgeAndTime } from './times.ts';
 
 type LabeledValues = Readonly<Record<string, Value | undefined>>;
 
@@ -52,7 +52,7 @@ export function describeRecord({
 }: ValueObject): RecordDescription {
   const otherFields = Object.entries(rest).map(([key, value]) => [
     toLabel(key.replace(/_at$/u, '')),
-    key.endsWith('_at') && typeof value === 'string' ? formatTime(value) : value,
+    key.endsWith('_at') && typeof value === 'string' ? formatAgeAndTime(value) : value,
   ]);
   return { fields: { name, id, state, ...Object.fromEntries(otherFields) } };
 }

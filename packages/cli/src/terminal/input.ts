@@ -79,10 +79,10 @@ const MAX_WARNINGS = 10;
  * @param allowEmpty only warn about empty input, because it replaces nothing
  * @throws ColonnadeError `misconfigured` if there is no input | `too_large` | `value_invalid` with the error's location
  */
-export async function readValue(
+export async function readPillarValue(
   out: NoteWriter,
   options: ValueOptions,
-  { isSecret = false, allowEmpty: allowEmpty = false } = {},
+  { isSecret = false, allowEmpty = false } = {},
 ): Promise<Value> {
   const { input, source } = await readRawInput(options, isSecret);
   const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);

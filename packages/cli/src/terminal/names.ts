@@ -26,16 +26,16 @@ export async function fetchResourceNames(
   api: () => Api,
   commands: readonly Command[],
   kind: string,
-  filter: { start: string; master?: string | undefined },
+  filter: { prefix: string; master?: string | undefined },
 ): Promise<string[]> {
-  const start = filter.start || undefined;
+  const prefix = filter.prefix || undefined;
   const limit = LIMITS.pageRows;
   const fetchPage = async (): Promise<NamedItemsPage | undefined> => {
     if (kind === 'pillar')
-      return api().call('POST /pillars/search', { body: { name_prefix: start, limit: BigInt(limit) } });
+      return api().call('POST /pillars/search', { body: { name_prefix: prefix, limit: BigInt(limit) } });
     if (kind === 'minion')
       return api().call('GET /minions', {
-        query: { master: filter.master, search: start, limit: String(limit) },
+        query: { master: filter.master, search: prefix, limit: String(limit) },
       });
     const list = commands.find(({ path }) => path.join(' ') === `${kind} list`);
     if (typeof list?.calls !== 'string' || !/^GET [^:]+$/u.test(list.calls)) return undefined;

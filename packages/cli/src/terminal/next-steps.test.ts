@@ -6,8 +6,8 @@ import { getNextStepSuggester } from './next-steps.ts';
 
 async function getNextStep(line: string): Promise<string | undefined> {
   const parsed = await parseCommandLine(await loadCommands(), '0', line.split(' '));
-  const { command, given, globals } = parsed ?? assert.fail();
-  return getNextStepSuggester(command, given, globals)({});
+  const { command, input, globals } = parsed ?? assert.fail();
+  return getNextStepSuggester(command, input, globals)({});
 }
 
 test('the next step goes to the same installation', async () => {

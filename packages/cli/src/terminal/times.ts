@@ -19,7 +19,7 @@ export function truncateToSecond(time: string): string {
 }
 
 /** Returns a phrase such as `3m ago by ann (2026-01-05T02:07:24Z)`, or undefined if there is no time. */
-export function formatTime(time: string | null | undefined, author?: string): string | undefined {
+export function formatAgeAndTime(time: string | null | undefined, author?: string): string | undefined {
   if (!time) return undefined;
   return `${formatAge(time)}${author === undefined ? '' : ` by ${author}`} (${truncateToSecond(time)})`;
 }

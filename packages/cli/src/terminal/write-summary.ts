@@ -26,7 +26,7 @@ export async function printWriteSummary(
   response: ValueObject,
   details: readonly string[] = [],
 ): Promise<boolean> {
-  const { out, confirmation } = session;
+  const { out, formatConfirmation } = session;
   if (!session.isHumanReadable) return false;
   const outcomes = session.outcomes
     .splice(0)
@@ -36,11 +36,11 @@ export async function printWriteSummary(
     for (const warning of listWarnings(outcome)) out.note(`warning: ${warning}`);
   }
   if (outcomes.length === 0) {
-    if (confirmation === undefined) return false;
-    await out.line(escapeLine(confirmation(response)));
+    if (formatConfirmation === undefined) return false;
+    await out.line(escapeLine(formatConfirmation(response)));
   }
   for (const detail of details) await out.line(escapeLine(detail));
-  const next = session.nextStep?.(response);
+  const next = session.suggestNextStep?.(response);
   if (next !== undefined) out.note(`Next: ${next}`);
   return true;
 }

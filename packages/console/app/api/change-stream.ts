@@ -12,12 +12,14 @@ export const disconnectedSince = signal<number | undefined>(undefined);
 export const latestClock = signal(0);
 export const isTabVisible = signal(!document.hidden);
 
-const changedAt = new Map<string, number>();
+const clockByChangeKey = new Map<string, number>();
 let lastEventId = '';
 
 /** Whether any of these change keys, such as `scope:base`, changed after the given clock. */
 export function hasChanged(keys: readonly string[], clock: number): boolean {
-  return latestClock.value > 0 && [WILDCARD_KEY, ...keys].some((key) => (changedAt.get(key) ?? 0) > clock);
+  return (
+    latestClock.value > 0 && [WILDCARD_KEY, ...keys].some((key) => (clockByChangeKey.get(key) ?? 0) > clock)
+  );
 }
 
 /** Keeps one stream of changes open while a user is signed in and the tab is visible. */
@@ -72,7 +74,7 @@ function handleEvent(event: string): void {
   disconnectedSince.value = undefined;
   if (name === 'ready') return;
   const { clock, changed = [WILDCARD_KEY] }: { clock: number; changed?: string[] } = JSON.parse(data);
-  if (name === 'reset') changedAt.clear();
-  for (const key of changed) changedAt.set(key, clock);
+  if (name === 'reset') clockByChangeKey.clear();
+  for (const key of changed) clockByChangeKey.set(key, clock);
   latestClock.value = clock;
 }

@@ -83,7 +83,10 @@ export function isAdmin(): boolean {
 }
 
 /** Adds the reason for a write to its headers, unless the reason is empty. */
-export function withReason(reason: string, headers: Record<string, string> = {}): Record<string, string> {
+export function withReasonHeader(
+  reason: string,
+  headers: Record<string, string> = {},
+): Record<string, string> {
   return reason ? { ...headers, 'colonnade-reason': encodeURIComponent(reason.toWellFormed()) } : headers;
 }
 

@@ -2,8 +2,8 @@
 import type { CollectionRule } from '@colonnade/contracts';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
-import { ApiError, callApi, hasStatus, type ListItem, withReason } from './client.ts';
-import { refresh } from './load.ts';
+import { ApiError, callApi, hasStatus, type ListItem, withReasonHeader } from './client.ts';
+import { refreshScreen } from './load.ts';
 import { submitWrite, type WriteTarget } from './write.ts';
 
 export type Collection = ListItem<'GET /collections'>;
@@ -91,7 +91,7 @@ export async function rejectPendingMinion(inventory: Inventory, reason: string):
   const { state } = await callApi('GET /masters/:master/minions/:id/inventory', { params });
   if (state === 'accepted')
     throw refreshAndCreateError(`someone else has already accepted ${formatName(params.id)}`);
-  const headers = withReason(reason, { 'if-match': inventory.etag });
+  const headers = withReasonHeader(reason, { 'if-match': inventory.etag });
   await callApi('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
     explainOutdated(`${formatName(params.id)} has sent a newer inventory`),
   );
@@ -120,6 +120,6 @@ function explainOutdated(message: string): (error: unknown) => never {
 
 /** Refreshes the screen, so that the next attempt starts from the current version. */
 function refreshAndCreateError(message: string): ApiError {
-  refresh();
+  refreshScreen();
   return new ApiError(412, message);
 }

@@ -13,7 +13,7 @@ type Page<T> = { items: T[]; next_cursor: string | null };
 const revision = signal(0);
 
 /** Reloads all data on the screen. */
-export function refresh(): void {
+export function refreshScreen(): void {
   revision.value += 1;
 }
 
@@ -23,7 +23,7 @@ export function isTransient(error: unknown): boolean {
 }
 
 /**
- * Loads data when `queryKey` changes, after `refresh`, after a transient error, and every `pollIntervalMs` while the
+ * Loads data when `queryKey` changes, after `refreshScreen`, after a transient error, and every `pollIntervalMs` while the
  * tab is visible.
  */
 export function useLoad<T>(

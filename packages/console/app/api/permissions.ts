@@ -20,7 +20,7 @@ const ANY_ID = '';
 /**
  * Maps each collection that the user can see to its parent, for checking roles that are limited to some collections.
  */
-const parents = signal<ReadonlyMap<string, string | null>>(new Map());
+const parentByCollection = signal<ReadonlyMap<string, string | null>>(new Map());
 
 /** The collections that the user's scoped roles name. */
 export function listRoleCollections(): string[] {
@@ -35,7 +35,7 @@ export async function readCollections(signal: AbortSignal): Promise<ListItem<'GE
   const collections = await readPages((cursor) =>
     callApi('GET /collections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
-  parents.value = new Map(collections.map(({ id, parent_id }) => [id, parent_id]));
+  parentByCollection.value = new Map(collections.map(({ id, parent_id }) => [id, parent_id]));
   return collections;
 }
 
@@ -100,6 +100,6 @@ function toScopeTarget(pillarenv: string): ScopeTarget {
 
 /** Returns the IDs of a collection and its ancestors, as far as `readCollections` has seen them. */
 export function getAncestry(id: string): string[] {
-  const parent = parents.value.get(id);
+  const parent = parentByCollection.value.get(id);
   return [id, ...(parent ? getAncestry(parent) : [])];
 }

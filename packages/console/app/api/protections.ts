@@ -13,7 +13,7 @@ export async function canOverride(ids: readonly string[]): Promise<boolean> {
 
 /** Whether the user may write in an emergency at all. A refusal by a schema doesn't say which protections apply. */
 export async function canOverrideAny(): Promise<boolean> {
-  return isAdmin() || (await readAllProtections()).some(({ on_call }) => on_call.some(isCurrentUser));
+  return isAdmin() || (await listProtectionsOrNone()).some(({ on_call }) => on_call.some(isCurrentUser));
 }
 
 /**
@@ -36,11 +36,11 @@ export function isCurrentUser(sub: string): boolean {
 
 /** Returns undefined in place of each protection that cannot be read. */
 async function readProtections(ids: readonly string[]) {
-  const protections = await readAllProtections();
+  const protections = await listProtectionsOrNone();
   return ids.map((id) => protections.find((protection) => protection.id === id));
 }
 
-function readAllProtections() {
+function listProtectionsOrNone() {
   return listProtections().catch(() => []);
 }
 

@@ -54,7 +54,7 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
  * Whether a protection is certain to hold a change to the members of some collections. A rule may affect any minion.
  * If the lookup fails, this returns false, and the write asks as usual.
  */
-export function useIsHeld(collections: readonly string[] | 'any'): boolean {
+export function useIsHeldByProtection(collections: readonly string[] | 'any'): boolean {
   const { data: protections = [] } = useLoad(async (signal) => {
     const allProtections = await listProtections(signal);
     if (allProtections.length > 0) await readCollections(signal);

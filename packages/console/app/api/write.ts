@@ -2,7 +2,7 @@
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
-import { type ApiResponse, callApi, getErrorDetails, user, withReason } from './client.ts';
+import { type ApiResponse, callApi, getErrorDetails, user, withReasonHeader } from './client.ts';
 import { canOverride, canOverrideAny } from './protections.ts';
 import { findOwningRepository } from './repository-owner.ts';
 
@@ -80,7 +80,7 @@ export async function submitWrite<N extends OperationName>(
   };
   const send = async ({ mode, reason }: WriteDecision) => {
     const query = { ...(request.query as object), ...(mode !== 'write' && { [mode]: 'true' }) };
-    const headers = withReason(reason, {
+    const headers = withReasonHeader(reason, {
       ...request.headers,
       ...(OPERATIONS_WITH_WARNINGS.includes(name) && WARNINGS_HEADER),
     });

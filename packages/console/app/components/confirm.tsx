@@ -6,7 +6,7 @@ import { catchProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
 import { Button } from './controls.tsx';
-import { useReason } from './reason.tsx';
+import { useReasonField } from './reason.tsx';
 import { ActionError } from './states.tsx';
 import { showProposedToast } from './toast.tsx';
 
@@ -43,7 +43,7 @@ export function ConfirmForm({
 }: ConfirmFormProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
-  const { reason, field } = useReason(isHeld ? 'Reason' : 'Reason (optional)');
+  const { reason, field } = useReasonField(isHeld ? 'Reason' : 'Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
     // A child may already have taken the focus.

@@ -7,6 +7,6 @@ export function EditorOpener({ task, onClose }: { task: EditorTask; onClose: () 
   return null;
 }
 
-export function Editor({ pid, onClose }: { pid: string; onClose: () => void }) {
+export function PillarEditor({ pid, onClose }: { pid: string; onClose: () => void }) {
   return <EditorOpener task={{ kind: 'change', pid }} onClose={onClose} />;
 }

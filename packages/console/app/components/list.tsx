@@ -54,7 +54,7 @@ export function List<T>(props: ListProps<T>) {
   const [localIndex, setLocalIndex] = useState(0);
   const selected = selection?.index ?? Math.min(localIndex, rows.length - 1);
   const rowPx = ROW_PX[isPhone.value ? phoneRowHeight : 'desktop'];
-  const { ref, from, count, onScroll } = useWindow(selected, rowPx);
+  const { ref, from, count, onScroll } = useVisibleRows(selected, rowPx);
   const to = from + count;
   useEffect(() => {
     if (to >= rows.length) loadMore?.();
@@ -126,7 +126,7 @@ class Slot<T> extends Component<SlotProps<T>> {
 }
 
 /** Tracks which rows are visible, and scrolls to the selected row when the selection changes. */
-function useWindow(selected: number, rowPx: number) {
+function useVisibleRows(selected: number, rowPx: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [from, setFrom] = useState(0);
   const [count, setCount] = useState(0);

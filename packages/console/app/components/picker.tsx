@@ -7,7 +7,7 @@ const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
 type PickerProps<T> = {
   label: string;
   text: string;
-  onText: (text: string) => void;
+  onTextChange: (text: string) => void;
   /** The options that match the text, or undefined while they are loading. */
   options: readonly T[] | undefined;
   describe: (option: T) => { name: string; note?: string };
@@ -19,7 +19,7 @@ type PickerProps<T> = {
 
 /** A search field with the best matches below it. Typing or an arrow key opens the list, and Enter picks a match. */
 export function Picker<T>(props: PickerProps<T>) {
-  const { label, text, onText, options, describe, onPick, empty, isInitiallyOpen = false } = props;
+  const { label, text, onTextChange, options, describe, onPick, empty, isInitiallyOpen = false } = props;
   const id = useId();
   const [isOpen, setOpen] = useState(isInitiallyOpen);
   const [active, setActive] = useState(0);
@@ -48,7 +48,7 @@ export function Picker<T>(props: PickerProps<T>) {
     setOpen(true);
     setActive(0);
     setWaiting(false);
-    onText(currentTarget.value);
+    onTextChange(currentTarget.value);
   };
   return (
     <div class="labelled picker">

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 const MAX_BYTES = 1000;
 
 /** Renders the reason field. `reason` is undefined while the text is too long. */
-export function useReason(label: string, initialText = '') {
+export function useReasonField(label: string, initialText = '') {
   const [text, setText] = useState(initialText);
   const reason = text.replaceAll(/\p{Cc}/gu, ' ').trim();
   const isWithinLimit = new TextEncoder().encode(reason).length <= MAX_BYTES;

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
-import { refresh } from '../api/load.ts';
+import { refreshScreen } from '../api/load.ts';
 import { takeWarnings, writeEach } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
@@ -17,7 +17,7 @@ const message = signal<Message | undefined>(undefined);
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
 export function showToast(text: string, undo?: Message['undo']): void {
   message.value = { text: withWarnings(text), undo };
-  refresh();
+  refreshScreen();
 }
 
 function withWarnings(text: string): string {
@@ -39,7 +39,7 @@ export function showProposedToast(ids: readonly string[], saved: number | string
     text: withWarnings(`${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim()),
     link,
   };
-  refresh();
+  refreshScreen();
 }
 
 function dismiss(): void {

@@ -1,5 +1,5 @@
 import { buildChangeView, type ChangeView, type DiffLine, escapeName } from '@colonnade/value/changes';
-import type { ValueDifference as Change } from '@colonnade/value/diff';
+import type { ValueDifference } from '@colonnade/value/diff';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { findNestedChanges, toComparableOutline } from '../lib/changes.ts';
@@ -51,7 +51,7 @@ export function ValueDiff({ before, after }: Sides) {
   );
 }
 
-function ChangeLine(change: Change) {
+function ChangeLine(change: ValueDifference) {
   const { inline, lines, note } = buildChangeView(change);
   return (
     <li>

@@ -36,12 +36,16 @@ export function createAutocomplete(getPaths: () => Promise<string[]>): Extension
     binding.key === 'Escape' ? { ...binding, run: closeList } : binding,
   );
   return [
-    autocompletion({ override: [completeOutline(getPaths)], icons: false, defaultKeymap: false }),
+    autocompletion({
+      override: [createOutlineCompletionSource(getPaths)],
+      icons: false,
+      defaultKeymap: false,
+    }),
     Prec.highest(keymap.of(bindings)),
   ];
 }
 
-function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
+function createOutlineCompletionSource(getPaths: () => Promise<string[]>): CompletionSource {
   return async ({ state, pos }: CompletionContext) => {
     const before = state.sliceDoc(state.doc.lineAt(pos).from, pos);
     const tag = TAG.exec(before)?.[1];

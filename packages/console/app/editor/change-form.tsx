@@ -47,8 +47,13 @@ export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
     <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} subject="the pillar">
-      {(opened) => (
-        <Form task={task} minion={minion} opened={opened} isDeleted={hasStatus(loaded.error, 404)} />
+      {(initialPillar) => (
+        <Form
+          task={task}
+          minion={minion}
+          initialPillar={initialPillar}
+          isDeleted={hasStatus(loaded.error, 404)}
+        />
       )}
     </Await>
   );
@@ -57,14 +62,14 @@ export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
 function Form({
   task,
   minion,
-  opened,
+  initialPillar,
   isDeleted,
-}: EditorRequest<ChangeTask> & { opened: PillarView; isDeleted: boolean }) {
-  const [pillar, setPillar] = useState(opened);
-  const [draft, update] = useDraft(task, () => createDraft(task, opened));
+}: EditorRequest<ChangeTask> & { initialPillar: PillarView; isDeleted: boolean }) {
+  const [pillar, setPillar] = useState(initialPillar);
+  const [draft, update] = useDraft(task, () => createDraft(task, initialPillar));
   const [overwrites, setOverwrites] = useState(false);
   const deletion = useDeletedNotice(task.pid, isDeleted);
-  const { entry, base = opened } = draft;
+  const { entry, base = initialPillar } = draft;
   const isSecret = isWholeSecret(base);
   const stored = getContent(pillar);
   const parsed = useMemo(() => parseEntry(entry, isSecret), [entry]);
@@ -145,7 +150,7 @@ function Form({
                 ? ' Their other changes can be kept.'
                 : 'You changed different fields, so both changes can be kept.')}
             {merged && (
-              <Checkbox isOn={overwrites} onChange={setOverwrites}>
+              <Checkbox isChecked={overwrites} onChange={setOverwrites}>
                 Drop their change
               </Checkbox>
             )}

@@ -4,17 +4,17 @@ import { useId, useState } from 'preact/hooks';
 type RadioGroupProps<T extends string> = {
   label: string;
   options: Partial<Record<T, string>>;
-  chosen: T;
-  onChoose: (chosen: T) => void;
+  value: T;
+  onChange: (value: T) => void;
 };
 
-export function RadioGroup<T extends string>({ label, options, chosen, onChoose }: RadioGroupProps<T>) {
+export function RadioGroup<T extends string>({ label, options, value, onChange }: RadioGroupProps<T>) {
   const name = useId();
   return (
     <div class="choice" role="radiogroup" aria-label={label}>
       {(Object.keys(options) as T[]).map((id) => (
         <label key={id}>
-          <input type="radio" name={name} checked={id === chosen} onChange={() => onChoose(id)} />
+          <input type="radio" name={name} checked={id === value} onChange={() => onChange(id)} />
           {options[id]}
         </label>
       ))}
@@ -22,12 +22,12 @@ export function RadioGroup<T extends string>({ label, options, chosen, onChoose 
   );
 }
 
-type CheckboxProps = { isOn: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
+type CheckboxProps = { isChecked: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
 
-export function Checkbox({ isOn, onChange, children }: CheckboxProps) {
+export function Checkbox({ isChecked, onChange, children }: CheckboxProps) {
   return (
     <label class="check">
-      <input type="checkbox" checked={isOn} onChange={() => onChange(!isOn)} />
+      <input type="checkbox" checked={isChecked} onChange={() => onChange(!isChecked)} />
       {children}
     </label>
   );
@@ -40,7 +40,7 @@ export function useAcknowledgedWarning(warning: string | undefined, checkboxLabe
     <>
       <p class="alarm">{warning}</p>
       <Checkbox
-        isOn={acknowledged === warning}
+        isChecked={acknowledged === warning}
         onChange={(isOn) => setAcknowledged(isOn ? warning : undefined)}
       >
         {checkboxLabel}

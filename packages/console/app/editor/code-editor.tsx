@@ -14,7 +14,7 @@ type CodeEditorProps = {
   isSecret: boolean;
   takesFocus: boolean;
   /** The lines that have a diagnostic. */
-  lines: number[];
+  markedLines: number[];
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;
   onChange: (entry: EditorEntry) => void;
@@ -36,7 +36,7 @@ const searchExtensions = [
  * policy.
  */
 export function CodeEditor(props: CodeEditorProps) {
-  const { entry, isSecret, lines, view } = props;
+  const { entry, isSecret, markedLines, view } = props;
   const host = useRef<HTMLDivElement>(null);
   const latestProps = useRef(props);
   const wantsFocus = useRef(props.takesFocus);
@@ -68,8 +68,8 @@ export function CodeEditor(props: CodeEditorProps) {
     });
   }, [entry.text]);
   useLayoutEffect(
-    () => view.current?.dispatch({ effects: markedLinesCompartment.reconfigure(markLines(lines)) }),
-    [lines.join(), entry.syntax, isSecret],
+    () => view.current?.dispatch({ effects: markedLinesCompartment.reconfigure(markLines(markedLines)) }),
+    [markedLines.join(), entry.syntax, isSecret],
   );
   return <div ref={host} class="code" />;
 }

@@ -2,7 +2,7 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { hasStatus } from '../api/client.ts';
-import { refresh, useLoad } from '../api/load.ts';
+import { refreshScreen, useLoad } from '../api/load.ts';
 import { readVersions, useImpact } from '../api/pillars.ts';
 import { formatAgo, formatCount } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
@@ -58,7 +58,7 @@ function DeletedNotice({ pid }: { pid: string }) {
   const leave = () => {
     // The screen behind the editor may still be showing the deleted pillar.
     closeEditor();
-    refresh();
+    refreshScreen();
   };
   return (
     <p class="alarm" role="alert">

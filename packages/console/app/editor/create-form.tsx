@@ -33,7 +33,7 @@ import type { Draft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
 import { type EditorDiagnostic, type EditorEntry, formatEntry, parseEntry, toEntry } from './entry.ts';
 import { findKeptFields, findReorderedLists, pickChangedFields } from './field-merge.ts';
-import { useMerge } from './merge-choice.tsx';
+import { useMergeChoice } from './merge-choice.tsx';
 import { RecipeFields, toGenerateMarker } from './recipe.tsx';
 import { ResultPreview } from './result-preview.tsx';
 import { countMinions, getScopeMinion } from './scope.ts';
@@ -55,7 +55,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
   const parsed = useMemo(() => parseEntry(entry, isSecret), [entry, isSecret]);
-  const merge = useMerge(draft, initialValue, update);
+  const merge = useMergeChoice(draft, initialValue, update);
   const typedValue = parsed.isEmpty ? undefined : parsed.value;
   const valueToWrite =
     merge.isOn && typedValue !== undefined
@@ -190,7 +190,7 @@ function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; u
           </select>
         </label>
       )}
-      <RadioGroup label="Kind" options={KIND_LABELS} chosen={choices.sort} onChoose={chooseKind} />
+      <RadioGroup label="Kind" options={KIND_LABELS} value={choices.sort} onChange={chooseKind} />
     </div>
   );
 }

@@ -106,7 +106,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
 
 export function HiddenCheckbox({ draft, update }: { draft: Draft; update: UpdateDraft }) {
   return (
-    <Checkbox isOn={draft.hidden} onChange={(hidden) => update({ hidden })}>
+    <Checkbox isChecked={draft.hidden} onChange={(hidden) => update({ hidden })}>
       Hidden: minions get it only through references
     </Checkbox>
   );

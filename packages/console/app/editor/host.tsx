@@ -13,10 +13,10 @@ export function EditorHost() {
   const screen = linkTo(route.value.path);
   // Switching screens or signing out closes the editor.
   useLayoutEffect(() => closeEditor, [screen]);
-  return request ? <Dialog key={getDraftKey(request.task)} opened={request} /> : null;
+  return request ? <Dialog key={getDraftKey(request.task)} request={request} /> : null;
 }
 
-function Dialog({ opened }: { opened: EditorRequest }) {
+function Dialog({ request }: { request: EditorRequest }) {
   const dialog = useRef<HTMLDialogElement>(null);
   // Load on demand, because CodeMirror and the YAML parser are larger than the rest of the console.
   const loaded = useLoad(() => import('./forms.tsx'), []);
@@ -30,7 +30,7 @@ function Dialog({ opened }: { opened: EditorRequest }) {
   return (
     <dialog ref={dialog} class="editor" aria-label="Editor" onCancel={closeEditor}>
       <Await loaded={loaded} subject="the editor">
-        {({ Form }) => <Form {...opened} />}
+        {({ Form }) => <Form {...request} />}
       </Await>
       <Button class="bare" label="Close the editor" onClick={closeEditor}>
         <Icon name="close" />

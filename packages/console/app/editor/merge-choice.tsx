@@ -16,7 +16,7 @@ import type { CreateTask } from './task.ts';
  * are saved, `options` is the `colonnade_merge` value that this requires, and `isMerged` means that the new pillar
  * would be merged with the inherited one.
  */
-export function useMerge(
+export function useMergeChoice(
   { task, name, pillarenv, choices }: Draft,
   inheritedValue: Value | undefined,
   update: UpdateDraft,
@@ -51,7 +51,7 @@ export function useMerge(
   const isOn = choices.onlyChanges ?? (isMerged || (getScopeMinion(pillarenv) !== undefined && isHarmless));
   const notice = (
     <>
-      <Checkbox isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
+      <Checkbox isChecked={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
         Set only the fields that I change, and inherit the others
       </Checkbox>
       {isMerged && (

@@ -4,7 +4,7 @@ import { Checkbox, RadioGroup } from './choices.tsx';
 
 /** The form's values, keyed by recipe option. */
 type Recipe = Record<string, string>;
-type Option = { id: string; label: string; hint?: string; form?: InputPattern };
+type Option = { id: string; label: string; hint?: string; validation?: InputPattern };
 /** The browser shows `title` when the input does not match `pattern`. */
 type InputPattern = { pattern: string; title: string };
 
@@ -18,15 +18,15 @@ const ROTATION_OPTION: Option = {
   id: 'every',
   label: 'Rotate every',
   hint: 'never, or e.g. 90d',
-  form: DURATION,
+  validation: DURATION,
 };
 const OPTIONS: Record<string, Option[]> = {
-  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', form: NUMBER }, ROTATION_OPTION],
+  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', validation: NUMBER }, ROTATION_OPTION],
   'ssh-key': [ROTATION_OPTION],
   certificate: [
     { id: 'ca', label: 'Certificate authority' },
     { id: 'names', label: 'Names, separated by commas', hint: "the minion's id" },
-    { id: 'valid', label: 'Valid for', hint: '30d', form: DURATION },
+    { id: 'valid', label: 'Valid for', hint: '30d', validation: DURATION },
     ROTATION_OPTION,
   ],
 };
@@ -56,27 +56,27 @@ export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (
       <RadioGroup<string>
         label="Type"
         options={TYPES}
-        chosen={type}
-        onChoose={(chosen) => setOption('type', chosen)}
+        value={type}
+        onChange={(chosen) => setOption('type', chosen)}
       />
-      {OPTIONS[type]?.map(({ id, label, hint, form }) => (
+      {OPTIONS[type]?.map(({ id, label, hint, validation }) => (
         <label key={id} class="field">
           {label}
           <input
             autocomplete="off"
             placeholder={hint}
-            {...form}
+            {...validation}
             required={hint === undefined}
             value={recipe[id] ?? ''}
             onInput={({ currentTarget }) => setOption(id, currentTarget.value)}
           />
         </label>
       ))}
-      <Checkbox isOn={Boolean(recipe.per)} onChange={(isOn) => setOption('per', isOn ? 'minion' : '')}>
+      <Checkbox isChecked={Boolean(recipe.per)} onChange={(isOn) => setOption('per', isOn ? 'minion' : '')}>
         Each minion gets its own value
       </Checkbox>
       <Checkbox
-        isOn={Boolean(recipe.previous)}
+        isChecked={Boolean(recipe.previous)}
         onChange={(isOn) => setOption('previous', isOn ? 'true' : '')}
       >
         Minions also get the previous value

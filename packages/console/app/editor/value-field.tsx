@@ -58,11 +58,11 @@ export function ValueField({
         <RadioGroup
           label="Read as"
           options={isSecret ? SECRET_SYNTAXES : SYNTAXES}
-          chosen={entry.syntax}
-          onChoose={chooseSyntax}
+          value={entry.syntax}
+          onChange={chooseSyntax}
         />
         {entry.syntax === 'text' && entry.isCrlf !== undefined && (
-          <Checkbox isOn={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
+          <Checkbox isChecked={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
             Lines end with CRLF
           </Checkbox>
         )}
@@ -85,7 +85,7 @@ export function ValueField({
         entry={entry}
         isSecret={isSecret}
         takesFocus={takesFocus}
-        lines={diagnostics.flatMap(({ line }) => line ?? [])}
+        markedLines={diagnostics.flatMap(({ line }) => line ?? [])}
         view={view}
         getPaths={getPaths}
         onChange={onChange}

@@ -19,7 +19,7 @@ import { Pillar } from '../screens/pillar/pillar.tsx';
 import { Proposal } from '../screens/proposals/proposal.tsx';
 import { Proposals } from '../screens/proposals/proposals.tsx';
 import { System } from '../screens/system/system.tsx';
-import { isView } from '../screens/system/views.ts';
+import { isSystemView } from '../screens/system/views.ts';
 import { Tokens } from '../screens/tokens/tokens.tsx';
 import { listShortcutScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
@@ -78,7 +78,7 @@ function Console() {
 /** Returns the view of the System screen that a path names. Health has an address of its own. */
 function findSystemView([screen, view = 'diagram']: readonly string[]) {
   if (screen === 'health') return screen;
-  return screen === 'system' && isView(view) ? view : undefined;
+  return screen === 'system' && isSystemView(view) ? view : undefined;
 }
 
 function Screen({ path, health }: { path: string[]; health: LoadState<HealthReport> }) {

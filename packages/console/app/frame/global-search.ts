@@ -8,7 +8,7 @@ import { toPolicyDefinition } from '../lib/policies.ts';
 import { linkTo } from '../lib/router.ts';
 import { describeScope, getShortHostname } from '../lib/scopes.ts';
 import { formatShortValue } from '../lib/values.ts';
-import { isView, linkToView, SYSTEM_VIEWS } from '../screens/system/views.ts';
+import { isSystemView, linkToView, SYSTEM_VIEWS } from '../screens/system/views.ts';
 import { listAvailableScreens } from './screens.ts';
 
 const MAX_HITS_PER_KIND = 6;
@@ -49,7 +49,7 @@ function findScreens(searchTerm: string): SearchHit[] {
       ({ id, title }): SearchHit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }),
     );
   const views = Object.keys(SYSTEM_VIEWS)
-    .filter(isView)
+    .filter(isSystemView)
     .filter((id) => searchTerm !== '' && canReadEstate() && id.startsWith(searchTerm))
     .map(
       (id): SearchHit => ({

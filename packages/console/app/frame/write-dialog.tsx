@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { type WriteDecision, type WritePrompt, type WriteTarget, writePrompts } from '../api/write.ts';
 import { ConfirmForm } from '../components/confirm.tsx';
 import { Button } from '../components/controls.tsx';
-import { useReason } from '../components/reason.tsx';
+import { useReasonField } from '../components/reason.tsx';
 import { describeScope } from '../lib/scopes.ts';
 
 /**
@@ -27,7 +27,7 @@ export function WriteDialog() {
 function Dialog({ prompt }: { prompt: WritePrompt }) {
   const { target, repository, held, schemaViolation } = prompt;
   const dialog = useRef<HTMLDialogElement>(null);
-  const { reason, field } = useReason('Reason', prompt.reason);
+  const { reason, field } = useReasonField('Reason', prompt.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const finish = (mode?: WriteDecision['mode']) => {
     // Closing the dialog restores the focus.

@@ -110,7 +110,7 @@ export function encodeOrdered<S extends z.ZodType>(schema: S, message: z.output<
  * Serializes a message that has no pillar values, and therefore only integer numbers. The receiver still validates it
  * against the schema.
  */
-export const writeJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
+export const encodePlainJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
 
 /** Like `encode`, but returns a value tree. */
 export function encodeTree<S extends z.ZodType>(schema: S, message: z.output<S>): Value {

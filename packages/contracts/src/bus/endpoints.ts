@@ -61,7 +61,7 @@ export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = 
   request: Req;
   response: Res;
   /** The response contains a secret, so it is encrypted for the calling process. */
-  sealedAnswer?: true;
+  sealedReply?: true;
   /** The action that the request's `grant` must authorize. If omitted, no grant is needed. */
   grant?: GrantAction;
   wire?: Partial<WireCodec<z.output<Req>, z.output<Res>>>;

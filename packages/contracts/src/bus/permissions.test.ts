@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVENT_TYPES, EVENTS_SUBJECTS, eventSubject } from '../events/events.ts';
+import { ESTATE_EVENT_TYPES, EVENTS_SUBJECTS, eventSubject } from '../events/events.ts';
 import { POSSIBLE_CONSUMERS } from './consumers.ts';
 import { BUS_USERS } from './endpoints.ts';
 import {
@@ -76,6 +76,6 @@ test('each event type has exactly one publisher, and nobody has a wildcard for e
     }
   assert.deepEqual(
     [...publishers].filter(([, user]) => user === 'pillar-api').map(([subject]) => subject),
-    EVENT_TYPES.map(eventSubject),
+    ESTATE_EVENT_TYPES.map(eventSubject),
   );
 });

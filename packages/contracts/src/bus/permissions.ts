@@ -9,7 +9,7 @@ import {
 } from '../audit/audit.ts';
 import { auditSearch, auditSearchCopy } from '../audit/search.ts';
 import {
-  EVENT_TYPES,
+  ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
   eventSubject,
   GENERATION_EVENT_TYPES,
@@ -189,7 +189,7 @@ function directGetSubject(stream: string): string {
 /** The subjects that each user publishes to besides its requests and replies. */
 const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   'pillar-api': [
-    ...EVENT_TYPES.map(eventSubject),
+    ...ESTATE_EVENT_TYPES.map(eventSubject),
     auditSubject('pillar-api'),
     // `GET /health` needs the running services, stream sizes and reader lag. None of these subjects exposes a message.
     '$SRV.PING',

@@ -45,7 +45,7 @@ export function buildAsyncApi(): Json {
     operations[endpoint.name] = {
       action: 'receive',
       channel: { $ref: `#/channels/${endpoint.name}` },
-      summary: `Served by ${endpoint.server}; called by ${endpoint.callers.join(', ')}.${endpoint.sealedAnswer ? ' The response is encrypted for the calling process.' : ''}`,
+      summary: `Served by ${endpoint.server}; called by ${endpoint.callers.join(', ')}.${endpoint.sealedReply ? ' The response is encrypted for the calling process.' : ''}`,
       messages: [{ $ref: `#/channels/${endpoint.name}/messages/request` }],
       reply: { messages: [{ $ref: `#/channels/${endpoint.name}/messages/answer` }] },
     };

@@ -14,12 +14,12 @@ import {
 export const EVENTS_STREAM = 'EVENTS';
 export const EVENTS_SUBJECTS = buildSubject('events', '>');
 
-export type EventType = keyof typeof ESTATE_EVENTS;
+export type EstateEventType = keyof typeof ESTATE_EVENTS;
 type GenerationEventType = keyof typeof GENERATION_EVENTS;
 export type KeyEventType = keyof typeof KEY_EVENTS;
 export type TlsEventType = keyof typeof TLS_EVENTS;
 
-export const EVENT_TYPES = Object.keys(ESTATE_EVENTS) as readonly EventType[];
+export const ESTATE_EVENT_TYPES = Object.keys(ESTATE_EVENTS) as readonly EstateEventType[];
 export const GENERATION_EVENT_TYPES = Object.keys(GENERATION_EVENTS) as readonly GenerationEventType[];
 export const KEY_EVENT_TYPES = Object.keys(KEY_EVENTS) as readonly KeyEventType[];
 export const TLS_EVENT_TYPES = Object.keys(TLS_EVENTS) as readonly TlsEventType[];
@@ -103,6 +103,6 @@ export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
   return hash('sha256', `${event.source}\n${event.id}`);
 }
 
-export function isEventType(text: string): text is EventType {
+export function isEstateEventType(text: string): text is EstateEventType {
   return Object.hasOwn(ESTATE_EVENTS, text);
 }

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { AUDIT_ALERT } from '../audit/audit.ts';
 import { matchesEvent } from './event-names.ts';
-import { EVENT_TYPES, GENERATION_EVENT_TYPES, KEY_EVENT_TYPES, TLS_EVENT_TYPES } from './events.ts';
+import { ESTATE_EVENT_TYPES, GENERATION_EVENT_TYPES, KEY_EVENT_TYPES, TLS_EVENT_TYPES } from './events.ts';
 
 const BUILT_IN_TYPES = [
-  ...EVENT_TYPES,
+  ...ESTATE_EVENT_TYPES,
   ...GENERATION_EVENT_TYPES,
   ...KEY_EVENT_TYPES,
   ...TLS_EVENT_TYPES,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { zMasterStatus, zStatusReply } from '../bridge/status.ts';
-import { int, writeJson } from '../bus/codec.ts';
+import { encodePlainJson, int } from '../bus/codec.ts';
 import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
 
@@ -38,7 +38,7 @@ export const estateRecordOutcomes = defineEndpoint({
   subject: buildSubject('estate', 'note-outcomes'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
-  wire: { writeRequest: writeJson },
+  wire: { writeRequest: encodePlainJson },
   request: z.object({
     outcomes: z.array(zMinionOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),

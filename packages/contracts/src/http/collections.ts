@@ -3,7 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { documentedAs, type JsonSchema, schemaRef, toJsonSchema } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
-import { COMPARISONS, type CollectionRule, listRuleConditions } from '../pillars/rules.ts';
+import { type CollectionRule, listRuleConditions, RULE_COMPARISONS } from '../pillars/rules.ts';
 import { pageSchema, zPageQuery, zWarnings } from './common.ts';
 import { defineOperation } from './operation.ts';
 
@@ -98,7 +98,7 @@ const zText = z
   .string()
   .refine((text) => Buffer.byteLength(text) <= LIMITS.inventoryTextBytes, 'is too long');
 
-const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...COMPARISONS];
+const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...RULE_COMPARISONS];
 
 export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
 const zBound = documentedAs(zValue, { type: ['string', 'number'], pattern: DOTTED_VERSION.source }).refine(
@@ -121,7 +121,7 @@ const zCondition = z.discriminatedUnion(
     }),
     z.strictObject({ field: zField, op: z.enum(['glob', 'like']), pattern: zText }),
     z
-      .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
+      .strictObject({ field: zField, op: z.enum(RULE_COMPARISONS), value: zBound })
       // YAML reads an unquoted 3.10 as 3.1.
       .refine(({ field, value }) => typeof value !== 'number' || PROPERTY_PATTERN.test(field), {
         path: ['value'],
@@ -165,7 +165,7 @@ export function buildRuleJsonSchemas(): Record<string, JsonSchema> {
 
 /** Whether a rule has `not` or a comparison, which releases before 0.4.0 cannot read. */
 export function usesNewerOperators(rule: CollectionRule): boolean {
-  if ('field' in rule) return COMPARISONS.some((op) => op === rule.op);
+  if ('field' in rule) return RULE_COMPARISONS.some((op) => op === rule.op);
   return 'not' in rule || ('all' in rule ? rule.all : rule.any).some(usesNewerOperators);
 }
 

@@ -176,6 +176,6 @@ export function defineOperation<
 }
 
 /** Whether an operation writes one pillar. A purge has no outcome, because it must not repeat any value. */
-export function hasOutcome({ path, reviewable }: Operation): boolean {
+export function hasWriteOutcome({ path, reviewable }: Operation): boolean {
   return Boolean(reviewable) && path.startsWith('/pillars') && !path.endsWith('/purge');
 }

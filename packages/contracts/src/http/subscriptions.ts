@@ -38,7 +38,7 @@ const zSubscriptionState = zSubscription.extend({
 const zEvent = secretField(documentedAs(zValue, schemaRef('Event')));
 export const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
 /** `reason` says why the last attempt failed. Dead letters from earlier releases have neither field. */
-const zDeadEvent = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
+const zInboxDeadLetter = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
 const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
@@ -92,7 +92,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
     ...adminAccess,
     query: zPageQuery,
-    answer: pageSchema(zDeadEvent),
+    answer: pageSchema(zInboxDeadLetter),
     example: { params },
   }),
   defineOperation('POST /services/:id/dead-letters/replay', {

@@ -161,7 +161,7 @@ const zIssuedToken = z.strictObject({
 /** Issues a task's identity. The user who signed the grant becomes its owner. */
 export const kmsIssueTask = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-task.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'task.issue',
@@ -183,7 +183,7 @@ export const zAudience = z
  */
 export const kmsRenewWorkload = defineEndpoint({
   subject: buildSubject('kms', 'identity-renew.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
@@ -230,7 +230,7 @@ export const kmsPermitDelivery = defineGrantedEndpoint({
 /** Issues a live task's token to a master, provided that delivery was permitted. */
 export const kmsDeliverTask = defineEndpoint({
   subject: buildSubject('kms', 'delivery-use.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: zTaskDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
@@ -244,7 +244,7 @@ export const ENROLLMENT_LIFETIME_MAX_S = 7 * 86_400;
 /** Creates a one-time token. Requires an admin's grant. The token is shown once, and only its hash is stored. */
 export const kmsCreateEnrollment = defineGrantedEndpoint({
   subject: buildSubject('kms', 'enrolment-make.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'enrolment.make',
@@ -268,7 +268,7 @@ export const kmsCreateEnrollment = defineGrantedEndpoint({
  */
 export const kmsEnroll = defineEndpoint({
   subject: buildSubject('kms', 'enrolment-use.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
@@ -281,7 +281,7 @@ export const kmsEnroll = defineEndpoint({
 /** Exchanges a host's long-lived key for a token. */
 export const kmsUseHostKey = defineEndpoint({
   subject: buildSubject('kms', 'host-key-use.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({ key: z.string().regex(HOST_KEY_PATTERN, 'is not a host key') }),
@@ -293,7 +293,7 @@ export const kmsUseHostKey = defineEndpoint({
  */
 export const kmsOpenForWorkload = defineEndpoint({
   subject: buildSubject('kms', 'open.workload'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({

@@ -21,7 +21,8 @@ export function resolveCertificateNames(
   const minion = env.kind === 'minion' ? env : undefined;
   const certificateNames = requestedNames ?? (minion && [minion.minionId]);
   if (certificateNames === undefined) throw buildRefusal('a certificate needs names, or per: minion');
-  const isHost = minion && hosts.some((pattern) => matches(pattern, `${minion.master}/${minion.minionId}`));
+  const isHost =
+    minion && hosts.some((pattern) => matchesWildcard(pattern, `${minion.master}/${minion.minionId}`));
   for (const name of certificateNames) {
     if (!HOST_NAME.test(name) && (isIP(name) === 0 || name.includes('%')))
       throw buildRefusal('a certificate name must be a host name or an IP address, without a wildcard');
@@ -29,7 +30,7 @@ export function resolveCertificateNames(
     // Minions choose their own IDs, so an ID used as the default name must be allowed by `hosts`, not by `names`.
     if (
       requestedNames === undefined ||
-      !names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase()))
+      !names.some((pattern) => matchesWildcard(pattern.toLowerCase(), name.toLowerCase()))
     )
       throw buildRefusal(
         `the CA ${ca} does not allow the name ${name} here; "colonnade ca list" shows what it allows`,
@@ -39,7 +40,7 @@ export function resolveCertificateNames(
 }
 
 /** `*` matches any string. */
-function matches(pattern: string, text: string): boolean {
+function matchesWildcard(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();
   if (last === undefined) return pattern === text;

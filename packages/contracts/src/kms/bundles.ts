@@ -1,7 +1,7 @@
 // A bundle holds the secrets of one scope, encrypted together. A merger caches it, but must get its key from crypto-kms
 // for every merge.
 import { z } from 'zod';
-import { int, writeJson } from '../bus/codec.ts';
+import { encodePlainJson, int } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
 import { kmsOpenForMerger, zOpenContext } from './kms.ts';
@@ -21,7 +21,7 @@ export type BundleLabel = z.output<typeof zBundleLabel>;
 /** Bundles secrets that share a scope and a key version. The response reveals nothing without the key. */
 export const kmsBundle = defineEndpoint({
   subject: buildSubject('kms', 'bundle.merger'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
   request: kmsOpenForMerger.request,
@@ -35,10 +35,10 @@ export const kmsBundle = defineEndpoint({
  */
 export const kmsRelease = defineEndpoint({
   subject: buildSubject('kms', 'release.merger'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
-  wire: { writeRequest: writeJson, writeResponse: writeJson },
+  wire: { writeRequest: encodePlainJson, writeResponse: encodePlainJson },
   request: z.compile(
     z.strictObject({
       askers: batchSchema(z.strictObject({ token, master })),

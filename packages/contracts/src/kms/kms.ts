@@ -38,7 +38,7 @@ export const kmsSeal = defineEndpoint({
 /** Reveals one secret. Requires a grant from the requesting user. */
 export const kmsOpenForApi = defineGrantedEndpoint({
   subject: buildSubject('kms', 'open.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reveal',
@@ -133,7 +133,7 @@ export const kmsRewrap = defineEndpoint({
 /** Decrypts the secrets for one minion's merge, authorized by its master's token. */
 export const kmsOpenForMerger = defineEndpoint({
   subject: buildSubject('kms', 'open.merger'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
   request: z.strictObject({
@@ -223,7 +223,7 @@ export function masterSubject(master: string): string {
 /** Issues a token for a logical master. It is returned once and never stored. */
 export const kmsIssueMaster = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-issue.api'),
-  sealedAnswer: true,
+  sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'master.issue',

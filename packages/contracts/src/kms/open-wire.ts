@@ -13,7 +13,7 @@ type Request = { token: string; master: string; minion_id: string; items: Item[]
 type Result = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 type Response = { items: Result[] };
 
-const TARGETS: ReadonlySet<unknown> = new Set(TGT_TYPES);
+const TARGET_TYPES: ReadonlySet<unknown> = new Set(TGT_TYPES);
 
 /**
  * A handwritten codec for a merge's messages, since the schema would cost more than the merge. Its output is identical
@@ -71,7 +71,7 @@ function isItem(item: Value): boolean {
   const { context } = item;
   return (
     hasKeyCount(context, 4) &&
-    TARGETS.has(context.tgt_type) &&
+    TARGET_TYPES.has(context.tgt_type) &&
     isBoundedString(context.tgt_id, 0, 1024) &&
     isBoundedString(context.pillarenv, 1, 1024) &&
     isBoundedString(context.name, 1, 1024)

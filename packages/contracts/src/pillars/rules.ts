@@ -1,7 +1,7 @@
 // The console imports this file, so it must not import any schema.
 
-export const COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
-export type RuleComparison = (typeof COMPARISONS)[number];
+export const RULE_COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
+export type RuleComparison = (typeof RULE_COMPARISONS)[number];
 
 export type RuleValue = string | number | bigint | boolean;
 export type RuleCondition =

@@ -7,20 +7,20 @@ export function matchesGlob(glob: string, text: string): boolean {
   const characters = [...text];
   let tokenIndex = 0;
   let textIndex = 0;
-  let star = -1;
-  let resume = 0;
+  let starIndex = -1;
+  let resumeIndex = 0;
   while (textIndex < characters.length) {
     if (tokens[tokenIndex] === '*') {
-      star = tokenIndex;
-      resume = textIndex;
+      starIndex = tokenIndex;
+      resumeIndex = textIndex;
       tokenIndex += 1;
     } else if (matchesToken(tokens[tokenIndex], characters[textIndex] as string)) {
       tokenIndex += 1;
       textIndex += 1;
-    } else if (star >= 0) {
-      tokenIndex = star + 1;
-      resume += 1;
-      textIndex = resume;
+    } else if (starIndex >= 0) {
+      tokenIndex = starIndex + 1;
+      resumeIndex += 1;
+      textIndex = resumeIndex;
     } else return false;
   }
   return tokens.slice(tokenIndex).every((token) => token === '*');

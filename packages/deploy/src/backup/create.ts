@@ -64,7 +64,7 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  for (const gap of describeMissingFolders(site, folders)) site.print(gap);
+  for (const warning of describeMissingFolders(site, folders)) site.print(warning);
   site.print('pausing audit-sink, hook-runner and pillar-api');
   await using _readers = await source.pause(STATE_FOLDER_SERVICES);
   await using api = await source.pause(['pillar-api']);

@@ -8,7 +8,7 @@ import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
 
 /**
  * Runs a test restore on this machine and records the result for `doctor`. Changes nothing else.
- * @throws ColonnadeError from `readManifest`, `requireRootKey`, `testRestoreOrClearRecord` and `recordProvenBackup`
+ * @throws ColonnadeError from `readManifest`, `requireRootKey`, `verifyByTestRestore` and `recordProvenBackup`
  */
 export async function drillBackup(
   site: Installation,
@@ -16,16 +16,16 @@ export async function drillBackup(
 ): Promise<TestRestoreResult & { created_at: string }> {
   const manifest = await readManifest(dir);
   await requireRootKey(site, dir, manifest);
-  const proof = await testRestoreOrClearRecord(site, dir, manifest);
+  const testResult = await verifyByTestRestore(site, dir, manifest);
   await recordProvenBackup(site, manifest);
-  return { created_at: manifest.created_at, ...proof };
+  return { created_at: manifest.created_at, ...testResult };
 }
 
 /**
  * Verifies a backup with a test restore. A backup that turns out to be damaged no longer counts as proven.
  * @throws ColonnadeError from `verifyFiles` and `runTestRestore`
  */
-export async function testRestoreOrClearRecord(
+export async function verifyByTestRestore(
   site: Installation,
   dir: string,
   manifest: BackupManifest,

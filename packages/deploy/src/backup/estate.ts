@@ -46,8 +46,8 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
 /** Copies the estate of a backup into the empty store. */
 export async function loadEstate(site: Installation, dir: string): Promise<void> {
   if (usesSqlite(site)) {
-    const state = getStateDir(site, 'pillar-api');
-    const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE_FILE}`;
+    const stateDir = getStateDir(site, 'pillar-api');
+    const script = `umask 077; mkdir -p ${stateDir}; cat >${stateDir}/${ESTATE_FILE}`;
     return void (await runOnHost(
       site,
       String(site.hosts[0]),

@@ -4,7 +4,7 @@ import { isIPv6 } from 'node:net';
 import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { listInstances, openInstallation } from '../installation.ts';
-import { retry } from '../retry.ts';
+import { retryWithProgress } from '../retry.ts';
 import { HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
@@ -67,12 +67,12 @@ async function save(dir: string): Promise<void> {
 async function load(dir: string, verify?: string): Promise<void> {
   const site = openSite();
   await provisionReplicaSet(site);
-  await retry(site, 'MongoDB', () => requireEmptyDatabase(site));
+  await retryWithProgress(site, 'MongoDB', () => requireEmptyDatabase(site));
   for (const instance of listInstances(site, ['nats', 'exchange']))
-    await retry(site, instance.host, () => probeInstance(site, instance));
+    await retryWithProgress(site, instance.host, () => probeInstance(site, instance));
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify === 'true');
-  await retry(site, 'the streams', () => provisionStreams(site, false));
+  await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
 }
 
 const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {

@@ -7,7 +7,7 @@ import { seedBridgeKey } from '../bridge-keys.ts';
 import { type Installation, listHosts, listWorkloads } from '../installation.ts';
 import { type Part, SCRATCH_DIR, SERVERS, SERVICES, toPart, type Workload } from '../parts.ts';
 import { type RunningProgram, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
-import { retry } from '../retry.ts';
+import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
@@ -33,17 +33,23 @@ const PRINT_PAGE_SCRIPT =
 export async function openClusterSource(site: Installation): Promise<BackupSource> {
   const keySecret = await requireOwnCluster(site);
   const replicas = new Map<Workload, number>();
-  for (const part of listWorkloads(site, PAUSED_SERVICES))
-    replicas.set(part, (await fetchReplicaCount(site, part)) || listHosts(site, toPart(part)).length);
-  const scales = [...replicas].map(([part, count]) => `${getWorkloadRef(part)}=${count}`);
+  for (const workload of listWorkloads(site, PAUSED_SERVICES))
+    replicas.set(
+      workload,
+      (await fetchReplicaCount(site, workload)) || listHosts(site, toPart(workload)).length,
+    );
+  const scales = [...replicas].map(([workload, count]) => `${getWorkloadRef(workload)}=${count}`);
   const pod = await startPod(site, 'backup', buildServerBackupPod(site, scales));
   const paused = new Set<Workload>();
-  const resume = async (part: Workload) => {
-    const currentReplicas = await fetchReplicaCount(withoutSignal(site), part);
-    if (currentReplicas === 0) await scale(withoutSignal(site), part, replicas.get(part) ?? 1);
-    paused.delete(part);
+  const resume = async (workload: Workload) => {
+    const currentReplicas = await fetchReplicaCount(withoutSignal(site), workload);
+    if (currentReplicas === 0) await scale(withoutSignal(site), workload, replicas.get(workload) ?? 1);
+    paused.delete(workload);
     if (currentReplicas > 0)
-      throw new ColonnadeError('unavailable', `${part} was started during the backup: run the backup again`);
+      throw new ColonnadeError(
+        'unavailable',
+        `${workload} was started during the backup: run the backup again`,
+      );
   };
   return {
     async check() {
@@ -54,12 +60,12 @@ export async function openClusterSource(site: Installation): Promise<BackupSourc
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stack = new AsyncDisposableStack();
-      for (const part of listWorkloads(site, parts)) {
-        paused.add(part);
-        stack.defer(() => resume(part));
-        await scale(site, part, 0);
+      for (const workload of listWorkloads(site, parts)) {
+        paused.add(workload);
+        stack.defer(() => resume(workload));
+        await scale(site, workload, 0);
       }
-      for (const part of listWorkloads(site, parts)) await waitUntilStopped(site, part);
+      for (const workload of listWorkloads(site, parts)) await waitUntilStopped(site, workload);
       return stack.move();
     },
     saveServers: (dir) =>
@@ -221,30 +227,32 @@ export const recordTimestamp = (site: Installation, key: string, timestamp: stri
     `--patch=${JSON.stringify({ stringData: { [key]: timestamp } })}`,
   ]);
 
-const fetchReplicaCount = async (site: Installation, part: Workload) =>
-  Number(await kubectl(site, ['get', getWorkloadRef(part), '--output=jsonpath={.spec.replicas}']));
+const fetchReplicaCount = async (site: Installation, workload: Workload) =>
+  Number(await kubectl(site, ['get', getWorkloadRef(workload), '--output=jsonpath={.spec.replicas}']));
 
 /** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
-const scale = (site: Installation, part: Workload, count: number) =>
-  kubectl(site, ['scale', getWorkloadRef(part), `--replicas=${count}`]);
+const scale = (site: Installation, workload: Workload, count: number) =>
+  kubectl(site, ['scale', getWorkloadRef(workload), `--replicas=${count}`]);
 
-const waitUntilStopped = (site: Installation, part: Workload) =>
-  retry(site, `${part} to stop`, async () => {
-    const pods = await kubectl(site, ['get', 'pods', ...buildLivePodSelector(part), '--output=name']);
+const waitUntilStopped = (site: Installation, workload: Workload) =>
+  retryWithProgress(site, `${workload} to stop`, async () => {
+    const pods = await kubectl(site, ['get', 'pods', ...buildLivePodSelector(workload), '--output=name']);
     if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
   });
 
 async function waitUntilReady(site: Installation, parts: readonly Part[]): Promise<void> {
-  for (const part of listWorkloads(site, parts)) {
-    await retry(site, part, async () => {
+  for (const workload of listWorkloads(site, parts)) {
+    await retryWithProgress(site, workload, async () => {
       const { spec, status } = JSON.parse(
-        await kubectl(site, ['get', getWorkloadRef(part), '--output=json']),
+        await kubectl(site, ['get', getWorkloadRef(workload), '--output=json']),
       );
       const ready = status.readyReplicas ?? 0;
       // kubectl may have scaled the service below its count in colonnade.yaml.
-      const expected = Math.min(spec.replicas || 1, listHosts(site, toPart(part)).length);
+      const expected = Math.min(spec.replicas || 1, listHosts(site, toPart(workload)).length);
       if (ready < expected)
-        throw new Error(`${ready} of ${expected} pods are ready: see "kubectl logs ${getWorkloadRef(part)}"`);
+        throw new Error(
+          `${ready} of ${expected} pods are ready: see "kubectl logs ${getWorkloadRef(workload)}"`,
+        );
     });
   }
 }

@@ -9,7 +9,7 @@ import {
 } from '../config/operator-files.ts';
 import { CLIENT_SECRET_FILE } from '../config/sign-in.ts';
 import { getStateDir, type Installation } from '../installation.ts';
-import { writeOperatorSuppliedFiles } from '../lost-operator-files.ts';
+import { writeOperatorFiles } from '../lost-operator-files.ts';
 import { readOutput, startTar } from '../program.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { HOOKS_ARCHIVE } from './folders.ts';
@@ -46,7 +46,7 @@ async function restoreHooks(site: Installation, archive: string): Promise<void> 
     );
     return;
   }
-  writeOperatorSuppliedFiles(site, missingHooks);
+  writeOperatorFiles(site, missingHooks);
   site.print(`took from the backup: ${names}`);
 }
 

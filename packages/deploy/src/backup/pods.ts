@@ -2,7 +2,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { type RunningProgram, readOutput, startProgram } from '../program.ts';
-import { retry } from '../retry.ts';
+import { retryWithProgress } from '../retry.ts';
 import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
 import { buildSelector, HEARTBEAT_FILE, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';
 import { getErrorMessage } from '../text.ts';
@@ -79,7 +79,7 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
     detach();
     await kubectl(withoutSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
   };
-  await retry(site, `the pod ${name} (see "kubectl describe pod ${name}")`, sendHeartbeat).catch(
+  await retryWithProgress(site, `the pod ${name} (see "kubectl describe pod ${name}")`, sendHeartbeat).catch(
     async (error) => {
       await remove();
       throw error;

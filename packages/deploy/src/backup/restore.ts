@@ -3,19 +3,19 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
 import { buildStopAllScript, STARTED_DIR } from '../hosts/install.ts';
-import { listDroppedHosts, readInstalled } from '../hosts/installed.ts';
+import { listDroppedHosts, readInstalledInstances } from '../hosts/installed.ts';
 import { checkHosts, prepareHosts, preparePrograms, prepareSecrets } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
-import { listMastersToRenew } from '../masters.ts';
+import { adviseOnRestoredMasters } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
 import { assertTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
-import { recordProvenBackup, testRestoreOrClearRecord } from './drill.ts';
+import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
 import { loadEstate, readBackupMasters } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
@@ -63,20 +63,21 @@ export async function restoreBackup(
       'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
     );
   if (!options.verify) await verifyFiles(dir, manifest);
-  const proof = options.verify && (await testRestoreOrClearRecord(originalSite, dir, manifest));
+  const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainKeys(originalSite, options.confirm) : originalSite;
   await (site.config.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
   if (unprotects) deleteProtectorFiles(site);
-  for (const gap of describeMissingFolders(site, listFoldersToRestore(site, manifest))) site.print(gap);
-  if (proof) await recordProvenBackup(site, manifest);
+  for (const warning of describeMissingFolders(site, listFoldersToRestore(site, manifest)))
+    site.print(warning);
+  if (testResult) await recordProvenBackup(site, manifest);
   for (const notice of deleteRetiredAdminToken(site)) site.print(notice);
   if (isBootstrapTokenRetired(site))
     site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
-  for (const step of listMastersToRenew(site, await readBackupMasters(dir))) site.print(step);
+  for (const step of adviseOnRestoredMasters(site, await readBackupMasters(dir))) site.print(step);
   warnAboutOldCa(site);
-  return { restored: manifest.created_at, ...proof };
+  return { restored: manifest.created_at, ...testResult };
 }
 
 async function restoreOnHosts(
@@ -88,7 +89,7 @@ async function restoreOnHosts(
   const release = await checkHosts(site, true);
   await requireEmptyDatabase(site);
   if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
-  const installed = replace ? await readInstalled(site) : [];
+  const installed = replace ? await readInstalledInstances(site) : [];
   if (!unprotects) assertTokenStaysRetired(site, installed);
   await preparePrograms(site, release);
   prepareSecrets(site);

@@ -80,7 +80,9 @@ export async function runTestRestore(
   );
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
-    lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), workspace.dir));
+    lines += await check(file, () =>
+      checkFolderArchive(site, server.bus, path.resolve(dir, file), workspace.dir),
+    );
   // This check comes last, because the services write to the restored copy.
   if (hasFullPackage()) await check('the sign-in', () => verifySignIn(site, workspace.dir, server));
   const signIn = hasFullPackage()
@@ -149,7 +151,7 @@ export async function decryptAllSecrets(
  * Reads an archive to the end, and verifies the hash chain if it is an audit log.
  * @returns the number of log lines
  */
-async function checkFolder(site: Installation, bus: Bus, archive: string, workDir: string) {
+async function checkFolderArchive(site: Installation, bus: Bus, archive: string, workDir: string) {
   const name = path.basename(archive, '.tar.gz');
   if (!name.startsWith('audit-sink')) return await readOutput(startTar(site, '-tzf', archive)).then(() => 0);
   const dir = path.join(workDir, name);

@@ -68,12 +68,14 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
     port: site.ports.nats,
     storeDir: getStateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
-    extraUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_PERMISSIONS }],
+    extraUsers: [
+      { name: 'backup', publicKey: secrets.nkey('backup').publicKey, permissions: BACKUP_PERMISSIONS },
+    ],
     ...(site.hosts.length > 1 && {
       systemUser: {
         name: PEERS_USER,
         publicKey: secrets.nkey(PEERS_USER).publicKey,
-        rights: PEERS_PERMISSIONS,
+        permissions: PEERS_PERMISSIONS,
       },
     }),
     syncAlways: true,

@@ -20,12 +20,12 @@ export const ensureDoctorKey = (secrets: SecretsFolder): Buffer => Buffer.from(s
 /** The files for `sign_in`, keyed by setting. Both services verify a sign-in, but only pillar-api redeems its code. */
 export function buildSignInSettings(site: Installation, service: Service): Record<string, { text: string }> {
   const { config, secrets, url } = site;
-  const { sign_in: block } = config;
-  if (block === undefined || (service !== 'pillar-api' && service !== 'crypto-kms')) return {};
+  const { sign_in: signInConfig } = config;
+  if (signInConfig === undefined || (service !== 'pillar-api' && service !== 'crypto-kms')) return {};
   const keys = isBootstrapTokenRetired(site) && {
     root_public_key: secrets.get('root-key.pub'),
     ci: [
-      ...block.ci,
+      ...signInConfig.ci,
       buildKeySignInRule(
         DOCTOR_RULE,
         derivePublicKey(ensureDoctorKey(secrets)),
@@ -34,8 +34,9 @@ export function buildSignInSettings(site: Installation, service: Service): Recor
       ),
     ],
   };
-  const SIGN_IN_FILE = { text: JSON.stringify({ url, ...block, ...keys }, undefined, 2) };
-  const secret = service === 'pillar-api' && block.people ? secrets.find(CLIENT_SECRET_FILE) : undefined;
+  const SIGN_IN_FILE = { text: JSON.stringify({ url, ...signInConfig, ...keys }, undefined, 2) };
+  const secret =
+    service === 'pillar-api' && signInConfig.people ? secrets.find(CLIENT_SECRET_FILE) : undefined;
   return secret === undefined
     ? { SIGN_IN_FILE }
     : { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE: { text: secret } };

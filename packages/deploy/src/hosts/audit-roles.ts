@@ -7,7 +7,7 @@ import type { InstalledInstance } from './installed.ts';
  * and only the first has anchors.
  * @throws ColonnadeError `misconfigured` if a host would continue its log in the other role
  */
-export function checkAuditRoles(site: Installation, installed: readonly InstalledInstance[]): void {
+export function assertAuditRolesUnchanged(site: Installation, installed: readonly InstalledInstance[]): void {
   const desiredHosts = listHosts(site, 'audit-sink');
   for (const { host, files } of installed.filter(({ part }) => part === 'audit-sink')) {
     const isCopy = files.start?.includes("AUDIT_LOG_COPY='true'");

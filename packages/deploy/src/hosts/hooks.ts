@@ -11,7 +11,7 @@ import {
 import type { DoctorFinding } from '../doctor-finding.ts';
 import { filterReachable, getStateDir, type Installation, listHosts } from '../installation.ts';
 import { sha256 } from '../text.ts';
-import { type InstalledInstance, readInstalled } from './installed.ts';
+import { type InstalledInstance, readInstalledInstances } from './installed.ts';
 import { runOnHost } from './shell.ts';
 
 /** The SHA-256 of each enabled hook, by its path in the hooks folder. */
@@ -84,11 +84,11 @@ export async function checkNewRunners(
 }
 
 /** @throws Error if the runners on these hosts have different hooks */
-export async function compareHooks(site: Installation, hosts: readonly string[]): Promise<string> {
+export async function checkHooksMatch(site: Installation, hosts: readonly string[]): Promise<string> {
   const [first = new Map(), ...others] = await Promise.all(hosts.map((host) => readHooks(site, host)));
   const names = new Set(others.flatMap((other) => diffHooks(first, other)));
   if (names.size === 0) return `the same on ${hosts.join(', ')}`;
-  const remedy = adviseOnHooks(site, await readInstalled(site, hosts));
+  const remedy = adviseOnHooks(site, await readInstalledInstances(site, hosts));
   throw new Error(`these hooks differ between ${hosts.join(' and ')}: ${[...names].join(', ')}. ${remedy}`);
 }
 

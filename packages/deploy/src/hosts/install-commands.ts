@@ -22,13 +22,13 @@ const COMMON_PACKAGES = {
   flock: 'util-linux',
 };
 
-const aptInstall = (packages: readonly string[]) =>
+const buildAptInstallCommand = (packages: readonly string[]) =>
   `apt-get update && apt-get install -y ${packages.join(' ')}`;
 
-function addAptMongodb(source: string): string[] {
+function buildAptMongodbSetup(source: string): string[] {
   const keyring = '/usr/share/keyrings/mongodb-8.0.asc';
   return [
-    aptInstall(['ca-certificates', 'curl']),
+    buildAptInstallCommand(['ca-certificates', 'curl']),
     `curl -fsSL -o ${keyring} ${MONGODB_KEY}`,
     `echo 'deb [signed-by=${keyring}] ${MONGODB_REPOSITORIES}/apt/${source}' >/etc/apt/sources.list.d/mongodb-8.0.list`,
   ];
@@ -51,21 +51,23 @@ const RHEL_9: Distribution = {
 const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'debian' && Number(version) >= 12,
-    install: aptInstall,
+    install: buildAptInstallCommand,
     packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
     prepare(program, { version, machine }) {
       if (program !== 'mongod') return [];
       const isPublished = version === '12' && machine === 'x86_64';
-      return isPublished ? addAptMongodb('debian bookworm/mongodb-org/8.0 main') : undefined;
+      return isPublished ? buildAptMongodbSetup('debian bookworm/mongodb-org/8.0 main') : undefined;
     },
   },
   {
     matches: ({ id, version }) => id === 'ubuntu' && Number(version) >= 24,
-    install: aptInstall,
+    install: buildAptInstallCommand,
     packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
     prepare(program, { version }) {
       if (program !== 'mongod') return [];
-      return version === '24.04' ? addAptMongodb('ubuntu noble/mongodb-org/8.0 multiverse') : undefined;
+      return version === '24.04'
+        ? buildAptMongodbSetup('ubuntu noble/mongodb-org/8.0 multiverse')
+        : undefined;
     },
   },
   {

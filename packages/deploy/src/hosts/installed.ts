@@ -18,11 +18,14 @@ export type InstalledInstance = Instance & { files: FileMap; started: string };
  * Lists the processes installed on all reachable hosts.
  * @throws ColonnadeError `unavailable`
  */
-export async function readInstalled(site: Installation, hosts = site.hosts): Promise<InstalledInstance[]> {
+export async function readInstalledInstances(
+  site: Installation,
+  hosts = site.hosts,
+): Promise<InstalledInstance[]> {
   return (await Promise.all(filterReachable(site, hosts).map((host) => readHost(site, host)))).flat();
 }
 
-export const findInstalled = (
+export const findInstalledInstance = (
   installed: readonly InstalledInstance[],
   instance: Instance,
 ): InstalledInstance | undefined => installed.find((candidate) => isSameInstance(candidate, instance));

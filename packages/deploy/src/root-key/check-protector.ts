@@ -14,7 +14,7 @@ const REBIND_COMMAND = '"colonnade deploy apply --recovery-key FILE"';
 const UNUSED_PCR = '22';
 
 /** Never runs `unwrap` itself, because only crypto-kms knows whether another attempt could lock an HSM. */
-export async function checkProtector(site: Installation): Promise<DoctorFinding[]> {
+export async function checkRootKeyProtector(site: Installation): Promise<DoctorFinding[]> {
   const { root_key } = site.config;
   if (root_key === undefined) return [];
   if (root_key.tpm) {

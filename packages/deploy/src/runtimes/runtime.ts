@@ -11,7 +11,7 @@ export const TRIAL_DIR = '/run/colonnade-trial';
  */
 export type HostRuntime = {
   /** The files that describe a process, by absolute path. */
-  files(process: Omit<Instance, 'host'>, code: string): FileMap;
+  files(process: Omit<Instance, 'host'>, releaseDir: string): FileMap;
   /**
    * The portion of those files that applies to this process, if they also describe others. The process restarts when
    * this changes.
@@ -35,5 +35,5 @@ export type HostRuntime = {
    * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output, and
    * fails if the script fails.
    */
-  trial(part: Part, code: string): { files: FileMap; load: string; run: string };
+  trial(part: Part, releaseDir: string): { files: FileMap; load: string; run: string };
 };

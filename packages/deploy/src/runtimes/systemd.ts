@@ -29,7 +29,7 @@ StandardOutput=file:${TRIAL_DIR}/output
 StandardError=file:${TRIAL_DIR}/errors
 `;
 /** If the script printed no error, systemd failed to start it, so show the journal instead. */
-const RUN_TRIAL = `if ! systemctl start ${TRIAL_UNIT} 2>/dev/null; then
+const RUN_TRIAL_SCRIPT = `if ! systemctl start ${TRIAL_UNIT} 2>/dev/null; then
   grep -s . ${TRIAL_DIR}/errors >&2 || journalctl --no-pager -o cat -n 4 -u ${TRIAL_UNIT} >&2
   systemctl reset-failed ${TRIAL_UNIT}; exit 1
 fi
@@ -69,7 +69,7 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
           renderUnit(site, { part, host }, getUser(part), releaseDir) + renderTrialSection(part),
       },
       load: `echo '${renderSysusersLine(part)}' | systemd-sysusers -; systemctl daemon-reload`,
-      run: RUN_TRIAL,
+      run: RUN_TRIAL_SCRIPT,
     }),
   };
 }

@@ -161,10 +161,10 @@ export async function checkExternalMongodb(site: Installation): Promise<DoctorFi
   const finding = await runCheck('mongodb', async () => {
     const problems = (await findAllProblems(site)).map(({ text }) => text);
     if (problems.length === 0) return 'all three users can log in and have their privileges';
-    const printer = site.config.kubernetes
+    const commandSource = site.config.kubernetes
       ? 'the log of a new provision pod'
       : '"colonnade deploy apply --dry-run"';
-    throw new Error(`${problems.join('; ')}: ${printer} prints the commands`);
+    throw new Error(`${problems.join('; ')}: ${commandSource} prints the commands`);
   });
   return [finding];
 }

@@ -1,7 +1,7 @@
 import {
   connectBus,
   connectInspector,
-  exchangeUser,
+  deriveExchangeUserKey,
   findNatsVersionProblem,
   INBOX_PREFIX,
   withIdentityCheck,
@@ -44,7 +44,7 @@ export async function withNats<T>(
   const part = user === 'exchange' ? user : 'nats';
   const nkey =
     user === 'exchange'
-      ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
+      ? deriveExchangeUserKey(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
       : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
     servers: host === undefined ? listServerUrls(site, part) : `${host}:${site.ports[part]}`,
@@ -63,11 +63,11 @@ export async function withNats<T>(
 
 /** Every stream of NATS and of the exchange. @throws Error if one of them does not answer */
 export async function listAllStreams(site: Installation): Promise<StreamInfo[]> {
-  const inboxes = site.config.exchange ? await withNats(site, 'exchange', listStreams(site)) : [];
-  return [...(await withNats(site, 'backup', listStreams(site))), ...inboxes];
+  const inboxes = site.config.exchange ? await withNats(site, 'exchange', createStreamLister(site)) : [];
+  return [...(await withNats(site, 'backup', createStreamLister(site))), ...inboxes];
 }
 
-function listStreams({ timeoutMs: timeout = 5000 }: Installation) {
+function createStreamLister({ timeoutMs: timeout = 5000 }: Installation) {
   return async (nats: NatsConnection): Promise<StreamInfo[]> => {
     const manager = await jetstreamManager(nats, { checkAPI: false, timeout });
     const names = await Array.fromAsync(manager.streams.names());
@@ -84,7 +84,7 @@ export function listCurrentReplicas(site: Installation, { cluster, config }: Str
 
 /** @throws Error unless this server has a current copy of every stream */
 export async function probeNats(site: Installation, part: NatsPart, host: string): Promise<string> {
-  const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), host);
+  const streams = await withNats(site, part === 'nats' ? 'operator' : part, createStreamLister(site), host);
   const laggingStreams = streams.filter((stream) => !listCurrentReplicas(site, stream).includes(host));
   if (laggingStreams.length > 0)
     throw new Error(`no current copy of ${laggingStreams.map(({ config }) => config.name).join(', ')}`);
@@ -111,9 +111,9 @@ export async function removePeer(
   const seed =
     part === 'nats'
       ? Buffer.from(site.secrets.nkey(PEERS_USER).seed)
-      : exchangeUser(site.secrets.get('exchange-key'), 'SYS').getSeed();
+      : deriveExchangeUserKey(site.secrets.get('exchange-key'), 'SYS').getSeed();
   const user = part === 'nats' ? PEERS_USER : 'pillar-api';
-  await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), spare);
+  await withNats(site, part === 'nats' ? 'operator' : part, createStreamLister(site), spare);
   // Connect to the spare, which is the only server sure to have this user's current permissions.
   const nats = await connect({
     servers: `${spare}:${site.ports[part]}`,
@@ -157,9 +157,9 @@ export async function checkNatsStorage(site: Installation): Promise<string> {
     ...buildConnectionOptions(site, 'operator'),
     timeoutMs: site.timeoutMs ?? 5000,
   });
-  const { unstored } = await inspector.readStorage();
-  if (unstored.length === 0) return 'no service is stuck waiting for a stream';
-  throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS_ADVICE}`);
+  const { stalledStreams } = await inspector.readStorage();
+  if (stalledStreams.length === 0) return 'no service is stuck waiting for a stream';
+  throw new Error(`NATS stores nothing in ${stalledStreams.join(', ')}. ${RESTART_NATS_ADVICE}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { InstalledInstance } from '../hosts/installed.ts';
 import { type Installation, listHosts } from '../installation.ts';
-import { retry } from '../retry.ts';
+import { retryWithProgress } from '../retry.ts';
 import { findReplacedMember, updateMemberAddresses } from './mongodb.ts';
 import { removePeer } from './nats.ts';
 
@@ -15,15 +15,15 @@ export async function addSpareHost(
 ): Promise<void> {
   const hasOwnMongodb = site.config.mongodb === undefined;
   const replaced = hasOwnMongodb
-    ? await retry(site, 'MongoDB', () => findReplacedMember(site))
+    ? await retryWithProgress(site, 'MongoDB', () => findReplacedMember(site))
     : findReplacedRoute(site, installed);
   if (replaced === undefined) return;
   const { lost, spare } = replaced;
   for (const part of ['nats', 'exchange'] as const) {
     if (listHosts(site, part).length > 0)
-      await retry(site, `${part} on ${spare}`, () => removePeer(site, part, lost, spare));
+      await retryWithProgress(site, `${part} on ${spare}`, () => removePeer(site, part, lost, spare));
   }
-  if (hasOwnMongodb) await retry(site, 'MongoDB', () => updateMemberAddresses(site));
+  if (hasOwnMongodb) await retryWithProgress(site, 'MongoDB', () => updateMemberAddresses(site));
   site.print(`${spare}: takes the place of ${lost}, and is copying the data`);
 }
 

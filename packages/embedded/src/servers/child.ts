@@ -10,7 +10,7 @@ import { ColonnadeError } from '@colonnade/contracts';
  * closes without any data, this process has died, and the watcher stops the program. The program replaces the shell, so
  * we see its real PID, exit code and signals. Core dumps are disabled because they would contain plaintext.
  */
-const launchScript = `
+const LAUNCH_SCRIPT = `
 ulimit -c 0
 signal=$1; shift
 ( (
@@ -60,7 +60,7 @@ export async function startChild(options: ChildOptions): Promise<Child> {
   const log = openSync(logFile, 'a', 0o600);
   let child: ChildProcess;
   try {
-    child = spawn('/bin/sh', ['-c', launchScript, 'sh', stopSignal.slice('SIG'.length), command, ...args], {
+    child = spawn('/bin/sh', ['-c', LAUNCH_SCRIPT, 'sh', stopSignal.slice('SIG'.length), command, ...args], {
       stdio: ['ignore', log, log, 'pipe'],
       detached: true,
       env: env ?? process.env,

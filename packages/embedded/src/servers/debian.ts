@@ -38,9 +38,12 @@ export async function installDebianPackages(
 
 /** Finds the shared library folders in the unpacked packages, both multiarch and plain `lib`. */
 async function findLibraryDirs(root: string): Promise<string[]> {
-  const multiarch = (await runCommand('dpkg', ['--print-architecture'])).trim();
-  const names = { amd64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' } as Record<string, string>;
-  const triplet = names[multiarch] ?? '';
+  const architecture = (await runCommand('dpkg', ['--print-architecture'])).trim();
+  const tripletByArchitecture = { amd64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' } as Record<
+    string,
+    string
+  >;
+  const triplet = tripletByArchitecture[architecture] ?? '';
   const dirs = ['usr/lib', 'lib'].flatMap((base) => [path.join(base, triplet), base]);
   return [...new Set(dirs)].filter((dir) => existsSync(path.join(root, dir)));
 }

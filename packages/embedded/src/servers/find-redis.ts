@@ -71,6 +71,6 @@ async function getManualInstall(env: NodeJS.ProcessEnv): Promise<ManualInstall> 
   return {
     formula: 'redis',
     programs: ['curl', 'gcc', 'make'],
-    fetch: (folder) => `(cd "$(mktemp -d)" && ${build} && cp src/${NAME} ${folder})`,
+    buildFetchCommand: (folder) => `(cd "$(mktemp -d)" && ${build} && cp src/${NAME} ${folder})`,
   };
 }

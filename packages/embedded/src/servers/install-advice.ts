@@ -8,7 +8,7 @@ export type ManualInstall = {
   /** Programs to get from the system's package manager, unless they are on the PATH. */
   programs: readonly string[];
   /** Returns the command that then puts the server into a folder, which is already quoted. */
-  fetch?: (folder: string) => string;
+  buildFetchCommand?: (folder: string) => string;
 };
 
 const PACKAGE_MANAGERS: Record<string, { install: string; packages?: Record<string, string> }> = {
@@ -30,13 +30,13 @@ export function getManualInstallDir(env: NodeJS.ProcessEnv): string {
 export function suggestInstallCommand(installs: readonly ManualInstall[], env: NodeJS.ProcessEnv): string {
   if (isOnPath('brew', env)) return `brew install ${installs.map(({ formula }) => formula).join(' ')}`;
   const folder = `'${getManualInstallDir(env).replaceAll("'", String.raw`'\''`)}'`;
-  const fetches = installs.flatMap(({ fetch }) => fetch?.(folder) ?? []);
-  // Without a `fetch`, the program is the server itself, and a copy on the PATH has already been rejected.
-  const missing = installs.flatMap(({ programs, fetch }) =>
-    programs.filter((name) => !fetch || !isOnPath(name, env)),
+  const fetchCommands = installs.flatMap(({ buildFetchCommand }) => buildFetchCommand?.(folder) ?? []);
+  // Without a `buildFetchCommand`, the program is the server itself, and a copy on the PATH has already been rejected.
+  const missing = installs.flatMap(({ programs, buildFetchCommand }) =>
+    programs.filter((name) => !buildFetchCommand || !isOnPath(name, env)),
   );
   const steps = buildInstallSteps([...new Set(missing)], env);
-  if (fetches.length > 0) steps.push(`mkdir -p ${folder}`, ...fetches);
+  if (fetchCommands.length > 0) steps.push(`mkdir -p ${folder}`, ...fetchCommands);
   return steps.join(' && ');
 }
 

@@ -7,9 +7,9 @@ export async function withProgress(
   work: () => Promise<unknown>,
 ): Promise<void> {
   const start = performance.now();
-  const seconds = () => ((performance.now() - start) / 1000).toFixed(1);
+  const formatElapsedSeconds = () => ((performance.now() - start) / 1000).toFixed(1);
   report(`${text} ...`);
-  using _timer = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
+  using _timer = setInterval(() => report(`${text} ... ${formatElapsedSeconds()} s`), 10_000);
   await work();
-  report(`${text}: done in ${seconds()} s`);
+  report(`${text}: done in ${formatElapsedSeconds()} s`);
 }

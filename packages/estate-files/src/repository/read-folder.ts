@@ -39,7 +39,7 @@ export const SCOPE_FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>
 export type LocatedRecord = {
   record: FileRecord;
   file: string;
-  line(field?: readonly string[]): number | undefined;
+  findLine(field?: readonly string[]): number | undefined;
 };
 
 /** The files of one scope. The main file, if there is one, comes first. */
@@ -136,7 +136,7 @@ function buildRecords(
       parsedFile === files[0]
         ? runFileCheck(parsedFile, problems, () => buildScopeRecord(scope, isMain ? content : {}))
         : undefined;
-    if (scopeRecord !== undefined) records.push({ record: scopeRecord, file, line: () => undefined });
+    if (scopeRecord !== undefined) records.push({ record: scopeRecord, file, findLine: () => undefined });
     if (scopeRecord?.kind === 'collection' && scopeRecord.rule)
       warn(['rule'], getRuleWarnings(scopeRecord.rule));
     if (knownKeys.includes('schemas')) records.push(...buildSchemaRecords(scope, parsedFile, problems));
@@ -158,7 +158,7 @@ function buildRecords(
         records.push({
           record,
           file,
-          line: (field = []) =>
+          findLine: (field = []) =>
             findLine([...path, ...field.map((segment) => String(decodeOutlineKey(segment)))]),
         });
       }
@@ -179,7 +179,7 @@ function buildSchemaRecords(
     const record = runFileCheck(parsedFile, problems, () => parseSchemaEntry(scope, key, definition), path);
     return record === undefined
       ? []
-      : { record, file: parsedFile.file, line: () => parsedFile.findLine(path) };
+      : { record, file: parsedFile.file, findLine: () => parsedFile.findLine(path) };
   });
 }
 

@@ -7,7 +7,7 @@ import { addEvidenceCollections } from './schema.ts';
 type EvidenceStore = MinionStateReads & Pick<EstateStore, 'recordMinionEvidence'>;
 
 /** Until the user's role covers the evidence about minions, reads find nothing and writes are put off. */
-export function guardEvidence(
+export function withEvidenceAccessCheck(
   connection: Connection,
   store: EvidenceStore,
 ): EvidenceStore & Pick<EstateStore, 'canStoreEvidence'> {
@@ -32,8 +32,8 @@ export function guardEvidence(
       rights.canAccessEvidence ? await store.findMinionStates(...args) : [],
     getReportedGeneration: async (incarnation) =>
       rights.canAccessEvidence ? await store.getReportedGeneration(incarnation) : undefined,
-    async recordMinionEvidence(notes) {
-      if (rights.canAccessEvidence) return await store.recordMinionEvidence(notes);
+    async recordMinionEvidence(evidence) {
+      if (rights.canAccessEvidence) return await store.recordMinionEvidence(evidence);
       throw new ColonnadeError(
         'unavailable',
         "pillar-api's MongoDB role doesn't cover the states of minions yet",

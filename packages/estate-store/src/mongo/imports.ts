@@ -3,11 +3,11 @@ import { type Document, Long, ObjectId } from 'mongodb';
 import {
   estateChangedError,
   type ImportChange,
-  packChanges,
+  packImportChanges,
   type StagedImport,
 } from '../mutations/import.ts';
 import { getPillarValue, type PackedMutation, packMutation } from '../mutations/mutations.ts';
-import { checkTarget } from '../mutations/pillars.ts';
+import { checkPillarTarget } from '../mutations/pillars.ts';
 import type { PillarDraft, Tx } from '../mutations/tx.ts';
 import { packText, unpackText } from '../records/value-text.ts';
 import { getKid } from '../rules/key-use.ts';
@@ -44,7 +44,7 @@ export async function stageImport(
   id: string,
   changes: readonly ImportChange[],
 ): Promise<void> {
-  const packed = packChanges(changes, packStoredValue);
+  const packed = packImportChanges(changes, packStoredValue);
   const header = await tables.imports.findOneAndUpdate(
     { import_id: id, seq: 0 },
     { $set: { touched_at: new Date() }, $inc: { staged: packed.length } },
@@ -166,7 +166,7 @@ async function checkTargets(
     const key = `${target.tgtType}:${target.tgtId}:${target.pillarenv}`;
     if (requiredTarget?.kind === 'minion') minions.add(toMinionKey(requiredTarget));
     else if (!checkedKeys.has(key)) {
-      await checkTarget(tx, target, { newSince: tx.tick });
+      await checkPillarTarget(tx, target, { newSince: tx.tick });
       checkedKeys.add(key);
     }
   }

@@ -1,5 +1,5 @@
 import type { Document } from 'mongodb';
-import type { MinionChange } from '../mutations/import.ts';
+import type { PackedMinionChange } from '../mutations/import.ts';
 import { applyMutation } from '../mutations/mutations.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { Table } from '../records/records.ts';
@@ -16,7 +16,7 @@ import type { TransactionGroup } from './transaction.ts';
 export async function putMinions(
   { tables, queryOptions }: TransactionGroup,
   tx: Tx,
-  changes: readonly MinionChange[],
+  changes: readonly PackedMinionChange[],
 ): Promise<void> {
   const records = changes.map((change) => (change.kind === 'minion.put' ? change.record : change));
   const keys = records.map(toMinionKey);

@@ -201,15 +201,15 @@ export async function addIndexes(db: Db): Promise<void> {
  * Backfills `kid` on secrets written before the field existed, or by another program. Purged or unencrypted values get
  * `NO_KID`.
  */
-export async function backfillKids(table: Collection<Document>, limit: object = {}): Promise<void> {
+export async function backfillKids(table: Collection<Document>, queryOptions: object = {}): Promise<void> {
   for (;;) {
-    const options = { ...limit, hint: INDEX.sealed, limit: BACKFILL_CHUNK } as const;
+    const options = { ...queryOptions, hint: INDEX.sealed, limit: BACKFILL_CHUNK } as const;
     const documents = await table.find({ is_secret: true, kid: null }, options).toArray();
     const updates = documents.map((document) => {
       const kid = getKid(readStoredValue(document as Document)) ?? NO_KID;
       return { updateOne: { filter: { _id: document._id, kid: null }, update: { $set: { kid } } } };
     });
-    if (updates.length > 0) await table.bulkWrite(updates, limit);
+    if (updates.length > 0) await table.bulkWrite(updates, queryOptions);
     if (documents.length < BACKFILL_CHUNK) return;
   }
 }

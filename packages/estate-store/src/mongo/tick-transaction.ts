@@ -19,7 +19,7 @@ export function createTransaction(group: TransactionGroup): Transaction {
     ...baseRows,
     // A refused operation would abort the transaction that deletes a minion or a master.
     async delete(table, key) {
-      if (group.rights.canAccessEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
+      if (group.privileges.canAccessEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
     },
   };
   const { incarnation } = group.clock;

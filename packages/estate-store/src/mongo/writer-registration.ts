@@ -34,10 +34,10 @@ export function createWriterRegistration(
   return {
     async renew() {
       if (renewedAtMs !== undefined && performance.now() - renewedAtMs < RENEW_AFTER_MS) return;
-      const now = performance.now();
+      const nowMs = performance.now();
       const options = { upsert: true, ...limit };
       await tables.writers.updateOne({ _id: sessionId }, { $currentDate: { seen_at: true } }, options);
-      renewedAtMs = now;
+      renewedAtMs = nowMs;
     },
     async hold() {
       const holdFor = async (ms: number) => {
@@ -55,9 +55,9 @@ export function createWriterRegistration(
     },
     async unblock() {
       const entries = await tables.writers.find({}, { hint: { _id: 1 }, ...limit }).toArray();
-      const now = Date.now();
+      const nowMs = Date.now();
       const others = entries
-        .filter(({ held_until: heldUntil }) => heldUntil === undefined || heldUntil.getTime() <= now)
+        .filter(({ held_until: heldUntil }) => heldUntil === undefined || heldUntil.getTime() <= nowMs)
         .map(({ _id }) => toUuid(_id))
         .filter((id) => !id.equals(sessionId));
       // A user may kill their own sessions, and all writers connect as the same user. Where a provider has disabled the

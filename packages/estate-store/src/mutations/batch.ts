@@ -91,12 +91,12 @@ function checkShape({ mutations, events }: PackedBatch): void {
     throw new ColonnadeError('bad_request', 'the batch is empty');
   const seen = new Set<string>();
   for (const [index, mutation] of mutations.entries()) {
-    const record = getRecordKey(mutation);
-    if (seen.has(record)) {
+    const recordKey = getRecordKey(mutation);
+    if (seen.has(recordKey)) {
       throw new ColonnadeError('bad_request', 'a record is changed twice in one batch', {
         field: `mutations.${index}`,
       });
     }
-    seen.add(record);
+    seen.add(recordKey);
   }
 }

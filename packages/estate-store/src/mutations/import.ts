@@ -25,15 +25,15 @@ export type ImportChange = Exclude<
   { kind: 'token.put' | 'repository.put' | 'protection.put' }
 >;
 
-export type PackedChange = Packed<ImportChange>;
+export type PackedImportChange = Packed<ImportChange>;
 
-export type MinionChange = Extract<PackedMutation, { kind: 'minion.put' | 'minion.ruled' }>;
+export type PackedMinionChange = Extract<PackedMutation, { kind: 'minion.put' | 'minion.ruled' }>;
 
 /**
  * A minion change with a quota cannot be written in bulk, because the quota check must count the minions added before
  * it.
  */
-const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
+const isPlainMinionChange = (change: PackedMutation): change is PackedMinionChange =>
   change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
 
 /** An adapter's access to the staged changes of one import. */
@@ -45,7 +45,7 @@ export type StagedImport = {
   /** Yields all changes except pillar creations and updates, in order. */
   readOtherChanges(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
   /** Equivalent to applying each change, but with fewer queries. */
-  putMinions?(tx: Tx, changes: readonly MinionChange[]): Promise<void>;
+  putMinions?(tx: Tx, changes: readonly PackedMinionChange[]): Promise<void>;
   /**
    * Creates and updates the staged pillars in bulk.
    * @throws ColonnadeError if a pillar is no longer as expected
@@ -55,17 +55,17 @@ export type StagedImport = {
 };
 
 /** @throws ColonnadeError bad_request (too many at once) | value_invalid */
-export function packChanges(
+export function packImportChanges(
   changes: readonly ImportChange[],
   packValue: (value: Value) => unknown,
-): PackedChange[] {
+): PackedImportChange[] {
   if (changes.length > LIMITS.importStageRows) {
     throw new ColonnadeError(
       'bad_request',
       `at most ${LIMITS.importStageRows} changes can be staged at a time`,
     );
   }
-  return changes.map((change) => packMutation(change, packValue) as PackedChange);
+  return changes.map((change) => packMutation(change, packValue) as PackedImportChange);
 }
 
 export type ImportBatch = WriteHeader & {
@@ -80,7 +80,7 @@ export type ImportBatch = WriteHeader & {
 };
 
 export function packImport({ events, last = [], ...rest }: ImportBatch) {
-  const packed = last.map((change) => packMutation(change, packText) as PackedChange);
+  const packed = last.map((change) => packMutation(change, packText) as PackedImportChange);
   return { ...rest, events: packEvents(events), last: packed };
 }
 
@@ -88,7 +88,7 @@ export function packImport({ events, last = [], ...rest }: ImportBatch) {
 export async function applyImport(
   transaction: Transaction,
   staged: StagedImport,
-  batch: BatchHeader & { changes: number; last: readonly PackedChange[] },
+  batch: BatchHeader & { changes: number; last: readonly PackedImportChange[] },
 ): Promise<Clock> {
   if ((await staged.count()) !== batch.changes)
     throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
@@ -107,7 +107,7 @@ export async function applyImport(
         await applyAll(batch.last.slice(offset, offset + LIMITS.importStageRows));
       await staged.applyPillars(tx);
     } catch (error) {
-      throw asImportError(error);
+      throw toImportError(error);
     }
     await saveReason(tx, batch.reason);
     await staged.discard();
@@ -123,7 +123,7 @@ export function estateChangedError(): ColonnadeError {
 }
 
 /** Converts a write conflict to an "estate has changed" error, because no single imported record is at fault. */
-function asImportError(error: unknown): unknown {
+function toImportError(error: unknown): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   return error.code === 'already_exists' || error.code === 'precondition_failed'
     ? estateChangedError()

@@ -1,4 +1,4 @@
-import type { HistoryStore, Retention } from '../port-history.ts';
+import type { HistoryStore, RetentionPolicy } from '../port-history.ts';
 import type { RowStore } from '../records/rows.ts';
 import {
   checkRetention,
@@ -14,7 +14,7 @@ import {
  */
 export async function trimHistory(
   rows: RowStore,
-  { retention, after }: { retention: Retention; after: string | undefined },
+  { retention, after }: { retention: RetentionPolicy; after: string | undefined },
 ): ReturnType<HistoryStore['trimHistory']> {
   checkRetention(retention);
   let removed = 0;
@@ -37,7 +37,11 @@ export async function trimHistory(
  * Trims the previous states of minions, collections and masters, by age only. Runs after the pillar versions are
  * trimmed.
  */
-async function trimPreviousStates(rows: RowStore, { beforeMs }: Retention, limit: number): Promise<number> {
+async function trimPreviousStates(
+  rows: RowStore,
+  { beforeMs }: RetentionPolicy,
+  limit: number,
+): Promise<number> {
   if (beforeMs === undefined) return 0;
   const expired = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit });
   return expired.length === 0 ? 0 : await rows.remove('former', { id: expired.map(({ id }) => id) });
@@ -46,7 +50,7 @@ async function trimPreviousStates(rows: RowStore, { beforeMs }: Retention, limit
 async function trimPillar(
   rows: RowStore,
   pid: string,
-  { keep, beforeMs }: Retention,
+  { keep, beforeMs }: RetentionPolicy,
   limit: number,
 ): Promise<number> {
   const findNewest = async (where: object, skip = 0) =>

@@ -54,9 +54,9 @@ async function findDepartures(
         scopes,
       ),
     );
-    for (const mark of outside.filter(({ pid }) => everInScope.has(pid))) {
-      const [before] = await rows.findBoundaryVersions([mark.pid], 'last', mark.tick - 1);
-      if (before !== undefined && scopes.includes(before.pillarenv)) departures.push(mark);
+    for (const relocation of outside.filter(({ pid }) => everInScope.has(pid))) {
+      const [before] = await rows.findBoundaryVersions([relocation.pid], 'last', relocation.tick - 1);
+      if (before !== undefined && scopes.includes(before.pillarenv)) departures.push(relocation);
       if (departures.length === query.limit) return departures;
     }
     after = relocations[RELOCATION_BATCH_SIZE - 1];

@@ -16,7 +16,7 @@ export async function readScopePage(
   const { pids, next } = await findPids(rows, pillarenv, query);
   const newest = await rows.findBoundaryVersions(pids, 'last');
   const changed = newest.filter(({ op }) => op !== 'create');
-  const later = changed.filter((mark) => mark.tick > query.at);
+  const later = changed.filter((version) => version.tick > query.at);
   const versions = [
     ...(await rows.findBoundaryVersions(changed.map(getPid), 'first')),
     ...(await rows.findBoundaryVersions(later.map(getPid), 'last', query.at)),
@@ -24,7 +24,9 @@ export async function readScopePage(
   ];
   const byPid = Map.groupBy(versions, getPid);
   const marks = pids.flatMap(
-    (pid) => byPid.get(pid)?.filter((mark, i, pillarMarks) => mark.tick !== pillarMarks[i - 1]?.tick) ?? [],
+    (pid) =>
+      byPid.get(pid)?.filter((version, i, pillarVersions) => version.tick !== pillarVersions[i - 1]?.tick) ??
+      [],
   );
   return { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor(), marks, next };
 }

@@ -7,14 +7,14 @@ import type { JsonField, Records, RecordTable, RowByTable, Table } from './recor
 type Scalar = string | number | boolean;
 
 /** Matches a value, any value in a list, or a range. A list field matches if any of its items does. */
-export type Condition = Scalar | readonly string[] | RangeCondition;
+export type FieldCondition = Scalar | readonly string[] | RangeCondition;
 /** `like` matches a substring, ignoring the case of ASCII letters. */
 export type RangeCondition = {
   readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Scalar | undefined;
 };
 
 /** Conditions by field name. Undefined conditions are ignored. */
-export type Where = Readonly<Record<string, Condition | undefined>>;
+export type Where = Readonly<Record<string, FieldCondition | undefined>>;
 
 export type RowQuery = {
   where?: Where;
@@ -54,7 +54,7 @@ export type RowStore = HistoryRows & {
   set<T extends RecordTable>(
     table: T,
     key: string,
-    change: PackedChange<Records[T]>,
+    change: PackedRowUpdate<Records[T]>,
     where?: Where,
   ): Awaitable<void>;
   delete(table: RecordTable, key: string): Awaitable<void>;
@@ -101,4 +101,4 @@ export type MinionSelector = { collections?: readonly string[] | undefined; limi
 
 /** A record ready to write, with its values already serialized. */
 type PackedRow<R> = { [F in keyof R]: F extends JsonField ? string : R[F] };
-type PackedChange<R> = { [F in keyof R]?: PackedRow<R>[F] | undefined };
+type PackedRowUpdate<R> = { [F in keyof R]?: PackedRow<R>[F] | undefined };

@@ -1,7 +1,7 @@
 import type { MinionStateRow } from '../records/minion-states.ts';
 
 /** One host's latest report on a minion's Salt key. The fingerprint outlives the key, so that a new one is noticed. */
-type Listing = { host: string; fingerprint?: string | undefined; isAbsent?: true };
+type KeyListing = { host: string; fingerprint?: string | undefined; isAbsent?: true };
 
 /**
  * Returns the row after a host has reported on the minion's key, or the same object if nothing changed.
@@ -13,12 +13,12 @@ export function applyKeyReport(
   key: { fingerprint?: string | undefined } | undefined,
   { host, hosts, nowMs }: { host: string; hosts: readonly string[]; nowMs: number },
 ): MinionStateRow {
-  const before: Listing[] = JSON.parse(row.keys ?? '[]');
+  const before: KeyListing[] = JSON.parse(row.keys ?? '[]');
   const hostListing = before.find((listing) => listing.host === host);
   // A repeated absence must not overrule a later request, which may come from salt-ssh or a host without the engine.
   if (key === undefined && (hostListing === undefined || hostListing.isAbsent)) return row;
   const fingerprint = key?.fingerprint ?? hostListing?.fingerprint;
-  const listings: Listing[] = [
+  const listings: KeyListing[] = [
     // A forgotten host is dropped only while another one has the key, so forgetting it makes nothing gone.
     ...before.filter(
       (listing) => listing !== hostListing && (key === undefined || hosts.includes(listing.host)),

@@ -175,14 +175,14 @@ async function findReaches(
   }
   const scopes = [...footprint.scopes];
   for (const env of scopes.map(parseEnv)) if (env.kind === 'task_tpl') tasks.defaultsOwners.add(env.userSub);
-  const owners = await addScopes(reviewed, scopes, fleet);
-  for (const key of owners) {
+  const minionKeys = await addScopes(reviewed, scopes, fleet);
+  for (const key of minionKeys) {
     const [before, after] = footprint.minions.get(key) ?? [];
     // A minion's generated values are deleted along with it.
     addMinions(after === undefined ? deletions : reviewed, [before, after]);
   }
-  const unchanged = owners.filter((key) => !footprint.minions.has(key));
-  addMinions(reviewed, await readMinions(fleet, unchanged));
+  const unchangedKeys = minionKeys.filter((key) => !footprint.minions.has(key));
+  addMinions(reviewed, await readMinions(fleet, unchangedKeys));
   addMinions(inventories, await readMinions(fleet, footprint.inventories ?? []));
   for (const { minions, collections } of footprint.tasks ?? []) {
     for (const id of collections) tasks.collections.add(id);
@@ -220,11 +220,11 @@ function addMinions(reach: Reach, minions: readonly (Memberships | undefined)[])
 
 /** @returns the minions whose own scopes are in `scopes` */
 async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: FleetLookup): Promise<string[]> {
-  const owners: string[] = [];
+  const minionKeys: string[] = [];
   const envs = new Set<string>();
   for (const scope of scopes) {
     const env = parseEnv(scope);
-    if (env.kind === 'minion') owners.push(toMinionKey({ master: env.master, id: env.minionId }));
+    if (env.kind === 'minion') minionKeys.push(toMinionKey({ master: env.master, id: env.minionId }));
     else if (env.kind === 'collection') reach.collections.add(env.collectionId);
     else if (env.kind === 'plain' && scope !== 'base') envs.add(scope);
     // A template's defaults reach minions only through tasks.
@@ -232,7 +232,7 @@ async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: FleetLoo
   }
   for (const master of envs.size === 0 ? [] : await fleet.listMasters())
     if (master.envs.some((env) => envs.has(env))) reach.masters.add(master.id);
-  return owners;
+  return minionKeys;
 }
 
 async function readMinions(

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Retention } from '../port-history.ts';
+import type { RetentionPolicy } from '../port-history.ts';
 import type { VersionOp } from '../records/pillars.ts';
 
 /**
@@ -33,7 +33,7 @@ export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: RetentionB
 }
 
 /** @throws ColonnadeError bad_request */
-export function checkRetention({ keep, beforeMs }: Retention): void {
+export function checkRetention({ keep, beforeMs }: RetentionPolicy): void {
   const isCount = keep === undefined || (Number.isSafeInteger(keep) && keep >= 1);
   const isTime = beforeMs === undefined || Number.isSafeInteger(beforeMs);
   if (isCount && isTime) return;

@@ -30,10 +30,10 @@ export function listSealed(
   { after, limit }: { after: string | undefined; limit: number },
 ): { rows: SealedRow[]; next: string | undefined } {
   const { table, pid, tick } = parseSealedCursor(after);
-  const name = table === 'pillars' ? 'pillars' : 'pillar_versions';
+  const tableName = table === 'pillars' ? 'pillars' : 'pillar_versions';
   // Read only keys and sizes first, so that no more values are loaded than fit on a page.
   const entries = db.all<Row>(
-    `SELECT pid, tick, octet_length(value) AS bytes FROM ${name} WHERE kid = ? AND (pid, tick) > (?, ?)
+    `SELECT pid, tick, octet_length(value) AS bytes FROM ${tableName} WHERE kid = ? AND (pid, tick) > (?, ?)
      ORDER BY kid, pid, tick LIMIT ?`,
     kid,
     pid,
@@ -42,9 +42,9 @@ export function listSealed(
   );
   const pageEntries = takePage(entries);
   const rows = pageEntries.flatMap((entry): SealedRow[] => {
-    const sql = `SELECT pid, tgt_type, tgt_id, pillarenv, name, value FROM ${name} WHERE pid = ? AND tick = ?`;
+    const sql = `SELECT pid, tgt_type, tgt_id, pillarenv, name, value FROM ${tableName} WHERE pid = ? AND tick = ?`;
     const row = db.get<Row>(sql, entry.pid, entry.tick);
-    return row === undefined ? [] : [toSealed(row)];
+    return row === undefined ? [] : [toSealedRow(row)];
   });
   const last = pageEntries.at(-1);
   const isEnd = pageEntries.length === entries.length && entries.length < limit;
@@ -61,7 +61,7 @@ function takePage(entries: readonly Row[]): readonly Row[] {
   return overflowIndex === -1 ? entries : entries.slice(0, overflowIndex);
 }
 
-function toSealed({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): SealedRow {
+function toSealedRow({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): SealedRow {
   return {
     pid,
     tgtType: tgt_type as SealedRow['tgtType'],

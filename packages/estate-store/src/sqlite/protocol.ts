@@ -1,8 +1,8 @@
 import type { PackedBatch } from '../mutations/batch.ts';
-import type { PackedChange } from '../mutations/import.ts';
+import type { PackedImportChange } from '../mutations/import.ts';
 import type { MinionEvidence } from '../mutations/record-minion-evidence.ts';
 import type { BatchHeader } from '../mutations/transaction.ts';
-import type { Retention } from '../port-history.ts';
+import type { RetentionPolicy } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
 import type { Clock, Lease } from '../records/bookkeeping.ts';
 import type { PackedError } from './errors.ts';
@@ -21,15 +21,15 @@ export type WriterJobs = {
   dropOutbox: { ask: { tick: number; index: number; lease: string; fence: number }; answer: undefined };
   acquireLease: { ask: { name: string; holder: string; ttlMs: number }; answer: Lease | undefined };
   trimHistory: {
-    ask: { retention: Retention; after: string | undefined };
+    ask: { retention: RetentionPolicy; after: string | undefined };
     answer: { removed: number; next: string | undefined };
   };
   releaseLease: { ask: { name: string; holder: string }; answer: undefined };
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
   noteMinions: { ask: MinionEvidence; answer: undefined };
-  stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
+  stageImport: { ask: { id: string; changes: readonly PackedImportChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number; last: readonly PackedChange[] } & BatchHeader;
+    ask: { id: string; changes: number; last: readonly PackedImportChange[] } & BatchHeader;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };

@@ -94,11 +94,11 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
   };
 }
 
-function releaseSession(session: Session, isDropped: boolean): void {
+function releaseSession(session: Session, isRetired: boolean): void {
   session.readers -= 1;
   if (session.readers > 0) return;
   session.clock = undefined;
-  if (isDropped) session.db.close();
+  if (isRetired) session.db.close();
   else if (session.db.inTransaction) session.db.run('ROLLBACK');
 }
 

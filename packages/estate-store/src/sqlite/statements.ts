@@ -72,10 +72,10 @@ export const TABLE_SQL = objectFromKeys(ALL_TABLES, (table) => {
   return {
     name,
     keyClause,
-    own: storedFields,
+    storedFields,
     insert,
     key: key.join(', '),
-    last: key.map((column) => `${column} DESC`).join(', '),
+    descendingKey: key.map((column) => `${column} DESC`).join(', '),
     select: `SELECT ${columns} FROM ${name}`,
     get: `SELECT ${columns} FROM ${name} ${keyClause}`,
     tick: `SELECT tick FROM ${name} ${keyClause}`,
@@ -103,7 +103,7 @@ export function toRow<T extends Table>(table: T, values: readonly unknown[]): Ro
  */
 const JSON_DELIMITERS = /[,{}]/u;
 
-const OPERATORS: { readonly [O in keyof RangeCondition]-?: (column: string, limit: unknown) => string } = {
+const OPERATORS: { readonly [O in keyof RangeCondition]-?: (column: string, bound: unknown) => string } = {
   above: (column) => `${column} > ?`,
   from: (column) => `${column} >= ?`,
   upTo: (column) => `${column} <= ?`,
@@ -171,7 +171,7 @@ export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): Ro
     conditions.push(`(${key}) > (${last.map(() => '?')})`);
     params.push(...last);
   }
-  const orderBy = order === 'first' ? key : TABLE_SQL[table].last;
+  const orderBy = order === 'first' ? key : TABLE_SQL[table].descendingKey;
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
   const sql = `${select} ${index} ${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;

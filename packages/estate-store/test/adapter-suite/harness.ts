@@ -183,7 +183,7 @@ export function takeSnapshot(
 }
 
 /** Reads everything that the store exposes of a small estate, for before-and-after comparisons. */
-export async function dump(store: EstateStore): Promise<unknown> {
+export async function dumpStore(store: EstateStore): Promise<unknown> {
   const fullPage = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
   const pillars = await store.listPillars({ tgtTypes }, fullPage);

@@ -84,7 +84,7 @@ export function testHistory(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const assertWriteRefused = (code: Parameters<typeof h.assertRefused>[1], ...mutations: Mutation[]) =>
         h.assertRefused(store.write(h.batch(mutations)), code);
       await assertWriteRefused('precondition_failed', move('p1', 1, 'x', 1n));
@@ -97,7 +97,7 @@ export function testHistory(create: h.CreateHarness): void {
         move('p1', 2, 'x', 1n, minionTarget('c', 'm1')),
       );
       await assertWriteRefused('bad_request', move('p1', 2, 'x', 1n), h.deletePillar('p1'));
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
     });
   });
 

@@ -27,7 +27,7 @@ export function testIdempotency(create: h.CreateHarness): void {
       const first = await store.write(buildBatch('p1', buildDraft()));
       assert.equal(first.replayed, false);
       await h.writeTick(store, h.createPillar('p5'));
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const replay = await store.write(buildBatch('p2', buildDraft({ response: null })));
       assert.deepEqual(replay, {
         replayed: true,
@@ -35,7 +35,7 @@ export function testIdempotency(create: h.CreateHarness): void {
         response: buildDraft().response,
         tick: first.clock.tick,
       });
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
       const saved = { fingerprint: 'f1', response: buildDraft().response, tick: first.clock.tick };
       assert.deepEqual(await store.findSavedResponse(buildDraft().scope), saved);
     });
@@ -44,12 +44,12 @@ export function testIdempotency(create: h.CreateHarness): void {
   test('refuses a different request with the same idempotency key', async () => {
     await h.withStore(create, async (store) => {
       await store.write(buildBatch('p1', buildDraft()));
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       await h.assertRefused(
         store.write(buildBatch('p2', buildDraft({ fingerprint: 'f2' }))),
         'idempotency_mismatch',
       );
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
       await store.write(buildBatch('p2', buildDraft({ scope: 'bob POST /pillars k1', fingerprint: 'f2' })));
       assert.equal(await store.findSavedResponse('nobody'), undefined);
     });

@@ -84,11 +84,7 @@ export function testTaskImports(create: h.CreateHarness): void {
       );
       assert.deepEqual(tasks[0], { ...copyTask('k1', { expiresAtMs }).record, ...writeMetadata });
       assert.deepEqual(
-        (await readAll(view, 'inventories')).map(({ id, facts: storedFacts, accepted }) => [
-          id,
-          storedFacts,
-          accepted,
-        ]),
+        (await readAll(view, 'inventories')).map(({ id, facts, accepted }) => [id, facts, accepted]),
         [
           ['web1', FACTS, true],
           ['web2', FACTS, false],
@@ -116,7 +112,7 @@ export function testTaskImports(create: h.CreateHarness): void {
       const setState = { kind: 'task.setState', id: 'k1', expectTick: undefined, state: 'succeeded' };
       await apply(store, 'on', setState);
       assert.equal((await store.getTask('k1'))?.state, 'succeeded');
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const cases: [why: string, change: unknown, code: Parameters<typeof h.assertRefused>[1]][] = [
         ['made meanwhile', copyTask('k1'), 'precondition_failed'],
         ['backwards', { ...setState, id: 'k2', state: 'running' }, 'conflict'],
@@ -130,7 +126,7 @@ export function testTaskImports(create: h.CreateHarness): void {
       ];
       for (const [label, change, code] of cases) {
         await h.assertRefused(apply(store, label, h.createPillar(`fine ${label}`), change), code, label);
-        assert.deepEqual(await h.dump(store), before, label);
+        assert.deepEqual(await h.dumpStore(store), before, label);
         assert.equal(await store.getTask('k3'), undefined, label);
       }
     });
@@ -151,13 +147,13 @@ export function testTaskImports(create: h.CreateHarness): void {
           ['shop', TYPES, ['enrolment-00000001']],
         ],
       );
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       for (const expect of ['absent', first] as const)
         await h.assertRefused(
           apply(store, `${expect}`, h.createPillar('fine'), service('shop', expect)),
           'precondition_failed',
         );
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
     });
   });
 }

@@ -47,7 +47,7 @@ export function testImports(create: h.CreateHarness): void {
   test('staged changes are invisible, do not advance the clock, and are applied in one tick', async () => {
     await h.withStore(create, async (store, harness) => {
       await h.writeTick(store, h.createPillar('old', { name: 'old' }));
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const minion = { tgtType: 'minion', tgtId: 'w1', pillarenv: 'minion_id:w1;master:m1' } as const;
       const collection = { tgtType: 'collection', tgtId: 'c', pillarenv: 'collection:c;user:ada' } as const;
       // Stage the pillars first. Applying the import must still write them after their targets.
@@ -68,7 +68,7 @@ export function testImports(create: h.CreateHarness): void {
           h.putMinion('m1', 'w1', ['d']),
         ),
       );
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
       await using reader = await harness.openReader();
       const { clock: since } = await h.takeSnapshot(reader);
       const events = [h.event({ n: 1n }), h.event({ n: 2n })];
@@ -172,11 +172,11 @@ export function testImports(create: h.CreateHarness): void {
           'conflict',
         ],
       ];
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       for (const [label, change, code] of staleCases) {
         const changes = asChanges(h.putMinion('m1', 'w9'), h.createPillar(`fine ${label}`), change);
         await h.assertRefused(apply(store, label, changes), code, label);
-        assert.deepEqual(await h.dump(store), before, label);
+        assert.deepEqual(await h.dumpStore(store), before, label);
         await store.dropImport(label);
       }
       await store.stageImport('short', asChanges(h.createPillar('p1')));
@@ -191,7 +191,7 @@ export function testImports(create: h.CreateHarness): void {
         store.stageImport('big', asChanges(...range(201).map((i) => h.createPillar(`b${i}`)))),
         'bad_request',
       );
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
     });
   });
 

@@ -13,7 +13,7 @@ const put = (id: string, expect: Put['expect'] = 'absent', master = 'm1', facts 
   expect,
   record: { master, id, facts },
 });
-const drop = (id: string, expect?: number): Mutation => ({
+const deleteInventory = (id: string, expect?: number): Mutation => ({
   kind: 'inventory.delete',
   master: 'm1',
   id,
@@ -48,13 +48,13 @@ export function testInventories(create: h.CreateHarness): void {
       await h.assertRefused(store.write(h.batch([put('web1')])), 'already_exists');
       await h.assertRefused(store.write(h.batch([{ ...put('web2'), expect: undefined }])), 'not_found');
       await h.assertRefused(store.write(h.batch([put('web1', 'absent', 'm9')])), 'unknown_master');
-      await h.assertRefused(store.write(h.batch([drop('web1', tick)])), 'precondition_failed');
-      await h.assertRefused(store.write(h.batch([drop('web2')])), 'not_found');
+      await h.assertRefused(store.write(h.batch([deleteInventory('web1', tick)])), 'precondition_failed');
+      await h.assertRefused(store.write(h.batch([deleteInventory('web2')])), 'not_found');
       await h.assertRefused(
         store.write(h.batch([{ kind: 'master.delete', id: 'm1', expect: undefined }])),
         'conflict',
       );
-      await h.writeTick(store, drop('web1', tick + 1));
+      await h.writeTick(store, deleteInventory('web1', tick + 1));
       assert.equal(await store.getInventory('m1', 'web1'), undefined);
     });
   });
@@ -62,17 +62,17 @@ export function testInventories(create: h.CreateHarness): void {
   test('an inventory is accepted with its minion, whichever comes first, and is deleted with it', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'));
-      const pending = await h.writeTick(store, put('web1'));
-      const accepted = await h.writeTick(store, h.putMinion('m1', 'web1'), h.putMinion('m1', 'web2'));
-      assert.ok(accepted > pending);
+      const pendingTick = await h.writeTick(store, put('web1'));
+      const acceptedTick = await h.writeTick(store, h.putMinion('m1', 'web1'), h.putMinion('m1', 'web2'));
+      assert.ok(acceptedTick > pendingTick);
       const after = await store.getInventory('m1', 'web1');
-      assert.deepEqual([after?.accepted, after?.tick], [true, accepted]);
+      assert.deepEqual([after?.accepted, after?.tick], [true, acceptedTick]);
       await h.writeTick(store, put('web2'));
       assert.equal((await store.getInventory('m1', 'web2'))?.accepted, true);
       // Changing the minion does not change its inventory.
       await h.writeTick(store, { ...h.putMinion('m1', 'web1'), expect: undefined });
-      assert.equal((await store.getInventory('m1', 'web1'))?.tick, accepted);
-      await h.assertRefused(store.write(h.batch([drop('web1')])), 'conflict');
+      assert.equal((await store.getInventory('m1', 'web1'))?.tick, acceptedTick);
+      await h.assertRefused(store.write(h.batch([deleteInventory('web1')])), 'conflict');
       await h.writeTick(store, { kind: 'minion.delete', master: 'm1', id: 'web1', expect: undefined });
       assert.equal(await store.getInventory('m1', 'web1'), undefined);
       assert.equal((await store.getInventory('m1', 'web2'))?.accepted, true);

@@ -110,7 +110,7 @@ export function testKeyUse(create: h.CreateHarness): void {
       await h.writeTick(store, h.deletePillar('p2'));
       await using reader = await harness.openReader();
       const since = (await h.takeSnapshot(reader)).clock;
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       assert.equal(await rewrapAll(store, 'k1', 'k2'), 3);
       assert.deepEqual(await readKeyUse(store), { k2: 5 });
       assert.deepEqual((await h.takeSnapshot(reader, { since })).changed, []);
@@ -119,7 +119,7 @@ export function testKeyUse(create: h.CreateHarness): void {
           .replaceAll('"kid":"k1"', '"kid":"k2"')
           .replaceAll(/"dek_wrapped_b64":"([a-c])"/gu, '"dek_wrapped_b64":"$1+"'),
       );
-      assert.deepEqual(JSON.parse(JSON.stringify(await h.dump(store), h.bigintReplacer)), expected);
+      assert.deepEqual(JSON.parse(JSON.stringify(await h.dumpStore(store), h.bigintReplacer)), expected);
       assert.deepEqual((await store.getVersion('p2'))?.value, fakeSealedValue('k2', 'c+'));
     });
   });
@@ -184,7 +184,7 @@ export function testKeyUse(create: h.CreateHarness): void {
       await rewrapAll(store, 'k1', 'k2');
       await store.closeKids(['k1']);
       assert.deepEqual(await store.readClosedKids(), ['k1']);
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const tick = (await store.getPillar('p1'))?.tick ?? 0;
       const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'other' } as const;
       const value = fakeSealedValue('k1', 'late');
@@ -203,7 +203,7 @@ export function testKeyUse(create: h.CreateHarness): void {
       const importBatch = { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [] };
       await h.assertRefused(store.applyImport('i1', importBatch), 'conflict');
       await store.dropImport('i1');
-      assert.deepEqual(await h.dump(store), before);
+      assert.deepEqual(await h.dumpStore(store), before);
       await h.writeTick(store, createSecret('p3', fakeSealedValue('k2', 'c')));
       await store.closeKids([]);
       await h.writeTick(store, reseal('p1', value));

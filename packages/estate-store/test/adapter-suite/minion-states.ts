@@ -51,14 +51,17 @@ export function testMinionStates(create: h.CreateHarness): void {
       assert.equal(await recordEvidence(compiledEvidence('g4', 'c', 7, { is_rejected: true })), 'rejected');
       assert.equal(await recordEvidence({ outcomes: [failedOutcome(4), servedOutcome(3, 7)] }), 'failed');
 
-      const data = { fault: 'data', sinceMs: NOW_MS + 4 } as const;
-      for (const filter of [data, { isRejected: true }, { state: 'failed' }] as const) {
+      const dataFailureFilter = { fault: 'data', sinceMs: NOW_MS + 4 } as const;
+      for (const filter of [dataFailureFilter, { isRejected: true }, { state: 'failed' }] as const) {
         assert.equal(await store.countMinionStates(incarnation, filter), 1);
         assert.equal((await store.findMinionStates(incarnation, filter, 5))[0]?.rejectedGeneration, 'g4');
       }
-      assert.equal(await store.countMinionStates(incarnation, { ...data, sinceMs: NOW_MS + 5 }), 0);
+      assert.equal(
+        await store.countMinionStates(incarnation, { ...dataFailureFilter, sinceMs: NOW_MS + 5 }),
+        0,
+      );
       assert.equal(await recordEvidence(compiledEvidence('g5', 'd', 8)), 'failed');
-      assert.equal(await store.countMinionStates(incarnation, { ...data, fault: 'passing' }), 1);
+      assert.equal(await store.countMinionStates(incarnation, { ...dataFailureFilter, fault: 'passing' }), 1);
       assert.equal(await recordEvidence({ outcomes: [servedOutcome(5, 8)] }), 'current');
 
       assert.equal(await recordEvidence({ outcomes: [failedOutcome(1e9)] }), 'failed');

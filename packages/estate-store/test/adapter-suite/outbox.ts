@@ -45,8 +45,8 @@ export function testOutbox(create: h.CreateHarness): void {
           timeMs: h.NOW_MS,
         },
       ]);
-      const eleven = Array.from({ length: 11 }, (_, n) => `3.${n}`);
-      assert.deepEqual(await readPositions(store), ['1.0', '1.1', ...eleven]);
+      const thirdTickPositions = Array.from({ length: 11 }, (_, n) => `3.${n}`);
+      assert.deepEqual(await readPositions(store), ['1.0', '1.1', ...thirdTickPositions]);
     });
   });
 

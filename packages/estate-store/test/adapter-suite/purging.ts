@@ -36,7 +36,7 @@ export function testPurging(create: h.CreateHarness): void {
         [true, tick],
       );
       assert.deepEqual(await listValues(store, 'p2'), [fromPlain({ of: 'p2' })]);
-      assert.ok(!JSON.stringify(await h.dump(store), h.bigintReplacer).includes(EXPOSED));
+      assert.ok(!JSON.stringify(await h.dumpStore(store), h.bigintReplacer).includes(EXPOSED));
     });
   });
 

@@ -114,7 +114,7 @@ export function testRefusals(create: h.CreateHarness): void {
   test('every refusal leaves the clock and all rows as they were', async () => {
     await h.withStore(create, async (store) => {
       await seedEstate(store);
-      const before = await h.dump(store);
+      const before = await h.dumpStore(store);
       const { clock } = await h.takeSnapshot(store);
       for (const [code, label, mutation] of REFUSALS) {
         const idempotency = {
@@ -126,7 +126,7 @@ export function testRefusals(create: h.CreateHarness): void {
         const validMutations = [h.updatePillar('p2', 99n), h.createPillar('p9'), h.putCollection('c8')];
         const refused = h.batch([...validMutations, mutation], [h.event({ label })], { idempotency });
         await h.assertRefused(store.write(refused), code, label);
-        assert.deepEqual(await h.dump(store), before, label);
+        assert.deepEqual(await h.dumpStore(store), before, label);
         assert.equal(await store.findSavedResponse('s'), undefined, label);
       }
       assert.deepEqual((await h.takeSnapshot(store, { since: clock })).changed, []);

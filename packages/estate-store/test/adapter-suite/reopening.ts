@@ -14,10 +14,10 @@ export function testReopening(create: h.CreateHarness): void {
         h.putToken('t1'),
       ];
       await store.write(h.batch([...fleet, h.createPillar('p1')], [h.event({ n: 1 })]));
-      return await h.dump(store);
+      return await h.dumpStore(store);
     })();
     await using store = await harness.openStore();
-    assert.deepEqual(await h.dump(store), before);
+    assert.deepEqual(await h.dumpStore(store), before);
   });
 
   test('a reader can be opened before the estate exists, and works once it does', async () => {

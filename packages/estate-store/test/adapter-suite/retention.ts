@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore, Retention } from '@colonnade/estate-store';
+import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const DAY_MS = 86_400_000;
@@ -14,7 +14,7 @@ async function writeDailyVersions(store: EstateStore, pid: string, days: number)
   }
 }
 
-async function trimAll(store: EstateStore, retention: Partial<Retention>): Promise<number> {
+async function trimAll(store: EstateStore, retention: Partial<RetentionPolicy>): Promise<number> {
   let removed = 0;
   let after: string | undefined;
   for (let batches = 0; batches < 100; batches++) {

@@ -136,15 +136,18 @@ export function testReviews(create: h.CreateHarness): void {
         commit: 'c1',
         comparedTick: createdTick,
       } as const;
-      const applied = await h.writeTick(store, markApplied);
+      const applyTick = await h.writeTick(store, markApplied);
       await h.assertRefused(store.write(h.batch([markApplied])), 'precondition_failed', 'a second apply');
       const trustedTick = await h.writeTick(
         store,
-        put(applied, { trusts: [{ ci: 'a', may: 'plan', allow: [] }] }),
+        put(applyTick, { trusts: [{ ci: 'a', may: 'plan', allow: [] }] }),
       );
       const { ownsSince, appliedCommit, appliedTick } = (await store.getRepository('main')) ?? {};
-      assert.deepEqual([ownsSince, appliedCommit, appliedTick], [createdTick, 'c1', applied]);
-      assert.deepEqual([await store.wasApplied(applied), await store.wasApplied(trustedTick)], [true, false]);
+      assert.deepEqual([ownsSince, appliedCommit, appliedTick], [createdTick, 'c1', applyTick]);
+      assert.deepEqual(
+        [await store.wasApplied(applyTick), await store.wasApplied(trustedTick)],
+        [true, false],
+      );
       const widenedTick = await h.writeTick(store, put(trustedTick, { owns: [{ kind: 'all' }] }));
       assert.equal((await store.getRepository('main'))?.ownsSince, widenedTick);
 

@@ -12,7 +12,7 @@ const put = (id: string, expect: Put['expect'] = 'absent', overrides: Partial<Pu
   expect,
   record: { id, types: TYPES, enrolmentIds: ['b', 'a'], ...overrides },
 });
-const drop = (id: string, expect?: number): Mutation => ({ kind: 'service.delete', id, expect });
+const deleteService = (id: string, expect?: number): Mutation => ({ kind: 'service.delete', id, expect });
 
 export function testServices(create: h.CreateHarness): void {
   test('creates, updates and deletes a service, and preserves its types exactly', async () => {
@@ -32,11 +32,11 @@ export function testServices(create: h.CreateHarness): void {
         ['precondition_failed', change],
         ['already_exists', put('shop')],
         ['not_found', put('mill', 1)],
-        ['precondition_failed', drop('shop', tick)],
-        ['not_found', drop('mill')],
+        ['precondition_failed', deleteService('shop', tick)],
+        ['not_found', deleteService('mill')],
       ] as const)
         await h.assertRefused(store.write(h.batch([refused])), code, code);
-      await h.writeTick(store, drop('shop', next));
+      await h.writeTick(store, deleteService('shop', next));
       assert.equal(await store.getService('shop'), undefined);
     });
   });

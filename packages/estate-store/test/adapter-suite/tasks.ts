@@ -9,7 +9,7 @@ const SCHEMA = parseValue('{"$schema":"x","$ref":"#/$defs/a","$defs":{"a":{"mini
 const FULL_PAGE = { after: undefined, limit: 500 };
 
 const deleteTask = (id: string): Mutation => ({ kind: 'task.delete', id, expectTick: undefined });
-const dropTemplate = (id: string): Mutation => ({ kind: 'template.delete', id, expect: undefined });
+const deleteTemplate = (id: string): Mutation => ({ kind: 'template.delete', id, expect: undefined });
 const setState = (
   id: string,
   to: 'created' | 'running' | 'succeeded' | 'failed' | 'cancelled',
@@ -68,7 +68,7 @@ export function testTasks(create: h.CreateHarness): void {
       await h.assertRefused(store.write(h.batch([h.putTemplate('t1')])), 'already_exists');
       const unknown = { ...h.putTemplate('t9'), expect: undefined };
       await h.assertRefused(store.write(h.batch([unknown])), 'not_found');
-      await h.writeTick(store, dropTemplate('t1'));
+      await h.writeTick(store, deleteTemplate('t1'));
       assert.equal(await store.getTemplate('t1'), undefined);
     });
   });
@@ -174,8 +174,8 @@ export function testTasks(create: h.CreateHarness): void {
         ['bad_request', templatePillar('p1', 't1', 'task_tpl:t1;user:a;b')],
         ['conflict', deleteTask('k1')],
         ['not_found', deleteTask('nope')],
-        ['conflict', dropTemplate('t1')],
-        ['not_found', dropTemplate('nope')],
+        ['conflict', deleteTemplate('t1')],
+        ['not_found', deleteTemplate('nope')],
       ] as const;
       for (const [code, mutation] of refusals) {
         await h.assertRefused(
@@ -191,11 +191,11 @@ export function testTasks(create: h.CreateHarness): void {
   test('a template can be deleted only when it has no defaults and no unfinished tasks', async () => {
     await withFleet(create, async (store) => {
       await h.writeTick(store, h.createTask('k1'), templatePillar('p1', 't1'));
-      await h.assertRefused(store.write(h.batch([dropTemplate('t1')])), 'conflict', 'both');
+      await h.assertRefused(store.write(h.batch([deleteTemplate('t1')])), 'conflict', 'both');
       await h.writeTick(store, h.deletePillar('p1'));
-      await h.assertRefused(store.write(h.batch([dropTemplate('t1')])), 'conflict', 'a task');
+      await h.assertRefused(store.write(h.batch([deleteTemplate('t1')])), 'conflict', 'a task');
       await h.writeTick(store, setState('k1', 'succeeded'));
-      await h.writeTick(store, dropTemplate('t1'));
+      await h.writeTick(store, deleteTemplate('t1'));
       assert.equal((await store.getTask('k1'))?.templateId, 't1');
     });
   });
@@ -233,5 +233,5 @@ export function testTasks(create: h.CreateHarness): void {
 async function dumpTasks(store: EstateStore): Promise<unknown> {
   const templates = await store.listTemplates(FULL_PAGE);
   const tasks = await store.listTasks({}, FULL_PAGE);
-  return { templates, tasks, rest: await h.dump(store) };
+  return { templates, tasks, rest: await h.dumpStore(store) };
 }

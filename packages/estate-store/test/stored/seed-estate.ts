@@ -169,9 +169,9 @@ export async function seedEstate(store: EstateStore): Promise<void> {
   const { tick = 0 } = (await store.getPillar('moved')) as PillarRecord;
   const place = { ...collectionTarget, name: 'elsewhere' };
   await write([{ kind: 'pillar.move', pid: 'moved', expectTick: tick, place, value: 'there' }]);
-  const deletedAt = (await store.getVersion('restored'))?.tick ?? 0;
+  const deletedTick = (await store.getVersion('restored'))?.tick ?? 0;
   const record = pillar('restored', '"again"', { ...minionTarget, name: 'restored' });
-  await write([{ kind: 'pillar.restore', expectTick: deletedAt, record }]);
+  await write([{ kind: 'pillar.restore', expectTick: deletedTick, record }]);
   const response = parseValue('{"f":1.0,"i":1}');
   const idempotency = { scope: 'ada POST k', fingerprint: 'f', response, expiresAtMs: FAR_FUTURE_MS };
   await write([{ kind: 'pillar.create', record: pillar('answered', '1') }], { idempotency });

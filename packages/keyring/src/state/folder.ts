@@ -37,7 +37,7 @@ export function createFolderState(dir: string): KmsState {
         throw toStateError(error);
       }
     },
-    async add(name, amount) {
+    async addToCounter(name, amount) {
       try {
         await using handle = await open(locate(name), 'a', 0o600);
         await handle.write(Buffer.alloc(amount, '.'));

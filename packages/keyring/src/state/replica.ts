@@ -21,7 +21,7 @@ const CHANGE_TIMEOUT_MS = 10_000;
 export type ReplicaOptions = RootKeys & { bus: StateBus; dir: string };
 
 /** One process's view of the state in the stream. */
-export type Replica = {
+export type StateReplica = {
   snapshot(): StateSnapshot;
   /**
    * Reads the newest snapshot and stores the changes that `decide` returns for it. If another process writes first,
@@ -41,7 +41,7 @@ export function readStreamCopy(dir: string) {
 /**
  * @throws ColonnadeError `misconfigured` if the stream is empty or older than the local copy, or the root key is wrong
  */
-export async function openReplica(options: ReplicaOptions): Promise<Replica> {
+export async function openReplica(options: ReplicaOptions): Promise<StateReplica> {
   const stream = openSnapshotStream(options.bus);
   const file = path.join(options.dir, STREAM_COPY_FILE);
   const copy = await readStreamCopy(options.dir);
@@ -83,12 +83,12 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
 }
 
 function assertNoRollback(newest: StateSnapshot, previous: StateSnapshot, file: string): void {
-  const refuse = (reason: string) =>
+  const streamError = (reason: string) =>
     new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} ${reason}`);
   if (newest.isMovedOut)
-    throw refuse('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
+    throw streamError('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
   if (isSameOrDescendant(newest, previous) !== false) return;
-  throw refuse(
+  throw streamError(
     `was rolled back or replaced: its snapshot ${newest.number} does not follow snapshot ${previous.number} in ${file}. ` +
       'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is correct, move that file aside',
   );

@@ -33,7 +33,7 @@ export type KmsState = {
    */
   remove(name: string): Promise<boolean>;
   /** Adds to a counter. Each unit is stored as one byte, so amounts must be small. */
-  add(name: string, amount: number): Promise<void>;
+  addToCounter(name: string, amount: number): Promise<void>;
   readCounter(name: string): number;
   /** Describes an entry's location for error messages. */
   locate(name: string): string;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { encode, KMS_STATE_STREAM } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { decodeEntry } from './files.ts';
-import { openReplica, type Replica, type ReplicaOptions } from './replica.ts';
+import { openReplica, type ReplicaOptions, type StateReplica } from './replica.ts';
 import {
   type RootKeys,
   type StateEntries,
@@ -49,7 +49,7 @@ export async function openStreamState(options: ReplicaOptions): Promise<KmsState
     replace: async (name, schema, content) =>
       void (await submit((draft) => put(draft, name, encodeContent(schema, content)))),
     remove: (name) => submit((draft) => draft.delete(name)),
-    add: async (name, amount) =>
+    addToCounter: async (name, amount) =>
       void (await submit((draft) => put(draft, name, (draft.get(name) ?? '') + '.'.repeat(amount)))),
     readCounter: (name) => entries().get(name)?.length ?? 0,
   };
@@ -74,7 +74,7 @@ function advanceRootKeyChange(
  * Batches access to the stream. All callers that arrive during one batch share the next, which does one read and one
  * write for all their edits.
  */
-function createEditBatcher(replica: Replica) {
+function createEditBatcher(replica: StateReplica) {
   let freshAtMs = Number.NEGATIVE_INFINITY;
   let lastBatch: Promise<unknown> = Promise.resolve();
   let nextBatch: { edits: Edit[]; results: Promise<boolean[]> } | undefined;

@@ -67,22 +67,23 @@ export function assertOutlineAllowed({ tgtType, name }: Pick<PillarContext, 'tgt
  */
 export function fillRecipeFacts(recipe: Recipe, facts: MinionFacts | undefined): Recipe {
   if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
-  const refuse = (reason: string) => new ColonnadeError('value_invalid', `names: ${reason}`);
+  const invalidNamesError = (reason: string) => new ColonnadeError('value_invalid', `names: ${reason}`);
   const fill = (name: string) =>
     parseTextTemplate(name).map((piece) => {
       if (typeof piece === 'string') return piece;
-      if (facts === undefined) throw refuse('facts can be used only with "per: minion"');
+      if (facts === undefined) throw invalidNamesError('facts can be used only with "per: minion"');
       const [fact = '', ...extraKeys] = piece.keys;
       if (piece.name === 'colonnade' && extraKeys.length === 0 && Object.hasOwn(facts, fact))
         return facts[fact as keyof MinionFacts];
-      throw refuse('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
+      throw invalidNamesError('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
     });
   try {
     const names = recipe.names.map((name) => fill(name).join(''));
-    if (names.some((name) => name.length > 253)) throw refuse('a name has more than 253 characters');
+    if (names.some((name) => name.length > 253))
+      throw invalidNamesError('a name has more than 253 characters');
     return { ...recipe, names };
   } catch (error) {
-    throw error instanceof ValueError ? refuse(error.message) : error;
+    throw error instanceof ValueError ? invalidNamesError(error.message) : error;
   }
 }
 

@@ -4,7 +4,7 @@ import { CLOCK_JUMP_LIMITS, type DateJump } from '@colonnade/contracts';
 export type DateMark = { seenMs: number; jump?: DateJump | undefined };
 
 /** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
-export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
+export function advanceDateMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
   const jumpMs = nowMs - seenMs - elapsedMs;
   if (Math.abs(jumpMs) > CLOCK_JUMP_LIMITS.jumpMs)
     return { seenMs: nowMs, jump: addJump(jump, jumpMs, false) };
@@ -13,7 +13,7 @@ export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs
 }
 
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
-export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
+export function resumeDateMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
   const jumpMs = nowMs - seenMs;
   if (jumpMs > CLOCK_JUMP_LIMITS.downtimeMs || jumpMs < -CLOCK_JUMP_LIMITS.jumpMs)
     return { seenMs: nowMs, jump: addJump(jump, jumpMs, true) };
@@ -25,13 +25,13 @@ function addJump(previous: DateJump | undefined, by_ms: number, at_start: boolea
 }
 
 /** The stored form is `SEEN`, or `SEEN BY NET WAIT start|running`, in milliseconds. */
-export function formatMark({ seenMs, jump }: DateMark): string {
+export function formatDateMark({ seenMs, jump }: DateMark): string {
   if (jump === undefined) return String(seenMs);
   return `${seenMs} ${jump.by_ms} ${jump.net_ms} ${jump.wait_ms} ${jump.at_start ? 'start' : 'running'}`;
 }
 
 /** @returns undefined if the text is not a mark */
-export function parseMark(text: string): DateMark | undefined {
+export function parseDateMark(text: string): DateMark | undefined {
   const [, seenMs, jumpMs, netMs, waitMs, phase] =
     /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
   if (seenMs === undefined) return undefined;

@@ -11,9 +11,9 @@ async function openHost(t: TestContext) {
   const dir = await tempDir('date-guard');
   t.after(() => dir[Symbol.asyncDispose]());
   const startMs = Date.now();
-  const hours = { passed: 0, wrong: 0 };
-  t.mock.method(Date, 'now', () => startMs + (hours.passed + hours.wrong) * HOUR_MS);
-  t.mock.method(performance, 'now', () => hours.passed * HOUR_MS);
+  const hours = { elapsed: 0, skew: 0 };
+  t.mock.method(Date, 'now', () => startMs + (hours.elapsed + hours.skew) * HOUR_MS);
+  t.mock.method(performance, 'now', () => hours.elapsed * HOUR_MS);
   const fallbackFile = path.join(dir.path, 'log');
   const start = () => startDateGuard(createFolderDateStore(dir.path, fallbackFile), { warn() {} });
   return { startMs, hours, witness: fallbackFile, start };
@@ -22,20 +22,20 @@ async function openHost(t: TestContext) {
 test('trusts time that passes and small steps, but a jump only after a day', async (t) => {
   const { hours, start } = await openHost(t);
   await using guard = await start();
-  Object.assign(hours, { passed: 9000, wrong: 0.5 });
+  Object.assign(hours, { elapsed: 9000, skew: 0.5 });
   assert.equal(guard.trustedNowMs(), Date.now());
-  hours.wrong = 2;
+  hours.skew = 2;
   assert.equal(guard.trustedNowMs(), undefined);
-  hours.passed += 23;
+  hours.elapsed += 23;
   assert.equal(guard.trustedNowMs(), undefined);
-  hours.passed += 1;
+  hours.elapsed += 1;
   assert.equal(guard.trustedNowMs(), Date.now());
 });
 
 test('tells a correction from a jump back, across restarts', async (t) => {
   const { startMs, hours, start } = await openHost(t);
   const startAt = async (skewHours: number) => {
-    hours.wrong = skewHours;
+    hours.skew = skewHours;
     await using guard = await start();
     return [guard.trustedNowMs(), guard.isSetBack(), (guard.earliestNowMs() - startMs) / HOUR_MS];
   };
@@ -49,7 +49,7 @@ test('a night switched off neither begins a wait nor shortens one', async (t) =>
   const { hours, start } = await openHost(t);
   const waits = [];
   for (const downtimeHours of [0, 16, 720, 16, 16]) {
-    hours.passed += downtimeHours;
+    hours.elapsed += downtimeHours;
     await using guard = await start();
     waits.push((guard.vitals().date_jump?.wait_ms ?? 0) / HOUR_MS);
   }
@@ -59,7 +59,7 @@ test('a night switched off neither begins a wait nor shortens one', async (t) =>
 test("dates an earlier release's folder by one of its files", async (t) => {
   const { hours, witness, start } = await openHost(t);
   await writeFile(witness, '');
-  hours.wrong = 9000;
+  hours.skew = 9000;
   await using guard = await start();
   assert.equal(guard.trustedNowMs(), undefined);
 });

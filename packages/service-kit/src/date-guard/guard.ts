@@ -1,7 +1,13 @@
 import { CLOCK_JUMP_LIMITS, ColonnadeError, type DateJump } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
-import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './date-mark.ts';
+import {
+  advanceDateMark,
+  type DateMark,
+  formatDateMark,
+  parseDateMark,
+  resumeDateMark,
+} from './date-mark.ts';
 import type { DateStore } from './store.ts';
 
 /** Keeps a wrong date from deleting anything. */
@@ -28,14 +34,14 @@ const SAVE_INTERVAL_MS = 600_000;
 
 /** @throws ColonnadeError if the date is kept in a store that is unavailable */
 export async function startDateGuard(
-  storage: DateStore,
+  store: DateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
-  const line = await storage.read().catch((err: unknown) => {
+  const line = await store.read().catch((err: unknown) => {
     if (err instanceof ColonnadeError) throw err;
     logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
   });
-  const updateMark = createDateTracker(parseMark(line ?? ''));
+  const updateMark = createDateTracker(parseDateMark(line ?? ''));
   let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
   const job = startJob({
     everyMs: CHECK_INTERVAL_MS,
@@ -43,7 +49,7 @@ export async function startDateGuard(
       const mark = updateMark();
       const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
       if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_INTERVAL_MS) return;
-      await storage.write(formatMark(mark));
+      await store.write(formatDateMark(mark));
       saved = mark;
       if (hasChanged && mark.jump)
         logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
@@ -72,11 +78,11 @@ export async function startDateGuard(
 
 /** Returns a function that reads both clocks and updates the mark. */
 function createDateTracker(previous: DateMark | undefined): () => DateMark {
-  let mark = resumeMark(previous ?? { seenMs: Date.now() }, Date.now());
+  let mark = resumeDateMark(previous ?? { seenMs: Date.now() }, Date.now());
   let checkedAtMs = Math.round(performance.now());
   return () => {
     const atMs = Math.round(performance.now());
-    mark = advanceMark(mark, Date.now(), atMs - checkedAtMs);
+    mark = advanceDateMark(mark, Date.now(), atMs - checkedAtMs);
     checkedAtMs = atMs;
     return mark;
   };

@@ -69,7 +69,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export function startJob(job: Job): RunningJob {
   const stopping = new AbortController();
   const { signal } = stopping;
-  const report = createReporter(job);
+  const reportFailure = createFailureReporter(job);
   const backoff = job.backoff ?? { firstMs: job.everyMs ?? DEFAULT_RETRY_MS };
   let isWoken = false;
   let pause: { isWakeable: boolean; end(): void } | undefined;
@@ -107,14 +107,14 @@ export function startJob(job: Job): RunningJob {
         if (signal.aborted) break;
         consecutiveFailures += 1;
         const retryInMs = computeBackoffMs(consecutiveFailures, backoff);
-        report(error, { consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
+        reportFailure(error, { consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
         await waitForNextRound(retryInMs, false);
       }
     }
     try {
       await job.finish?.();
     } catch (error) {
-      report(error, { consecutiveFailures: consecutiveFailures + 1, retryInMs: 0 });
+      reportFailure(error, { consecutiveFailures: consecutiveFailures + 1, retryInMs: 0 });
     }
     // The process may live on, for example as a standby.
     job.flow?.recordRecovery();
@@ -158,7 +158,7 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
   return await job.run({ signal: AbortSignal.any([signal, lease.lost]), checkLease: lease.check });
 }
 
-function createReporter(job: Job): (error: unknown, failure: JobFailure, tookMs?: number) => void {
+function createFailureReporter(job: Job): (error: unknown, failure: JobFailure, tookMs?: number) => void {
   const logLimiter = createRateLimiter(FAILURE_LOG_RATE);
   let isStreakLogged = false;
   return (error, failure, tookMs) => {

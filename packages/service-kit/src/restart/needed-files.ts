@@ -12,7 +12,7 @@ export type NeededFile = {
   writeBack(): Promise<void>;
 };
 
-type Source = () => readonly NeededFile[];
+type NeededFileSource = () => readonly NeededFile[];
 
 const CHECK_INTERVAL_MS = 10_000;
 /** A problem must last this long, because deployments remove and rewrite files just before a restart. */
@@ -20,11 +20,11 @@ const CONFIRM_MS = 2000;
 const MAX_LISTED = 10;
 
 // Like the signal that restores the files, these belong to the whole process.
-const sources = new Set<Source>();
+const sources = new Set<NeededFileSource>();
 let lostFiles: { path: string; fault: string }[] = [];
 
 /** Adds files to the regular check, which `runService` runs. If two sources list a path, the first one counts. */
-export function registerNeededFiles(source: Source): Disposable {
+export function registerNeededFiles(source: NeededFileSource): Disposable {
   sources.add(source);
   return { [Symbol.dispose]: () => void sources.delete(source) };
 }

@@ -19,7 +19,7 @@ export type FileBackendOptions = BatchWriterOptions & {
   path: string;
   /** The log is rotated before it would exceed this size. */
   maxBytes: number;
-  keep: RetentionOptions;
+  retention: RetentionOptions;
   fsync: 'always' | 'batch' | 'never';
   /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;
@@ -78,7 +78,7 @@ export function createFileBackend(
     wakePruning,
     dateGuard: deps.dateGuard,
   });
-  const takeBatch = createBatchWriter(options, {
+  const writeBatch = createBatchWriter(options, {
     bus,
     consumer,
     names,
@@ -129,7 +129,7 @@ export function createFileBackend(
     getLostSignal: () => heldLock?.lost ?? AbortSignal.abort(),
     process(batch, signal) {
       if (writer === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-      return takeBatch(writer, batch, signal);
+      return writeBatch(writer, batch, signal);
     },
     async shutdown() {
       await persister.waitUntilIdle();

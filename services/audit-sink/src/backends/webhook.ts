@@ -12,7 +12,7 @@ import type { SinkBackend } from './backend.ts';
 import { createWebhookDeliverer, type DeliverOptions } from './deliver-to-webhook.ts';
 
 export type WebhookBackendOptions = DeliverOptions & {
-  poster: ReloadingWebhookClient;
+  client: ReloadingWebhookClient;
   batchMaxWaitMs: number;
   throttleQps: number;
   throttleBurst: number;
@@ -109,7 +109,7 @@ export function createWebhookBackend(
       return batch.map((delivery) => verdicts.get(delivery) ?? DONE);
     },
     async shutdown() {
-      options.poster[Symbol.dispose]();
+      options.client[Symbol.dispose]();
     },
     check() {
       if (stream === undefined) throw new Error('the stream has no consumer for the webhook');
@@ -133,7 +133,7 @@ function createSendOptions(
   let isFailing = false;
   return {
     // Starting a skip aborts the request. Otherwise a slow webhook could delay the skip by half a minute.
-    post: (body) => options.poster.post(body, getSkipSignal()),
+    post: (body) => options.client.post(body, getSkipSignal()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,
     onResponse: telemetry.webhookResponded,

@@ -43,7 +43,7 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
     sync: false,
     onRotated: () => {},
     onReplaced: () => {},
-    describeLoss: async () => [],
+    buildLossEntries: async () => [],
   });
   const telemetry = createTelemetry(
     createLogger({ service: 'test', level: 'silent' }),

@@ -40,7 +40,7 @@ const ANCHOR_BUDGET_MS = 3000;
 export function createHousekeeping(options: {
   bus: Pick<Bus, 'publishDurable'>;
   names: LogFileNames;
-  keep: RetentionOptions;
+  retention: RetentionOptions;
   /** A copy stores no anchors, because its chain differs from the first log's. */
   isCopy?: boolean;
   logName: string;
@@ -55,7 +55,7 @@ export function createHousekeeping(options: {
   /** Without one, files are removed only by count. */
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
-  const { bus, names, keep, telemetry, logName, format, runExclusive } = options;
+  const { bus, names, retention, telemetry, logName, format, runExclusive } = options;
   let writer: Pick<LogWriter, 'getPoint' | 'append'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
@@ -100,7 +100,7 @@ export function createHousekeeping(options: {
         await removeDrafts(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
-      telemetry.filesRemoved(await pruneRotated(names, keep, nowMs, signal, recordRemoval));
+      telemetry.filesRemoved(await pruneRotated(names, retention, nowMs, signal, recordRemoval));
       await cacheLatestTimes(names, signal);
       return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },

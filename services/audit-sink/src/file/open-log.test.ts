@@ -48,7 +48,7 @@ async function createFixture() {
       const writer = createLogWriter(files, {
         ...options,
         onReplaced: () => {},
-        describeLoss: async () => [],
+        buildLossEntries: async () => [],
       });
       await action(writer);
       await writer.close();

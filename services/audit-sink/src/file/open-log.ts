@@ -76,11 +76,11 @@ export async function openLog(
   const { created, firstSeq } = state.stream;
   const storedAtNs = BigInt(Date.now()) * 1_000_000n;
   const base = { stream: created, seq: Math.max(state.ackedSeq, firstSeq - 1, 0), storedAtNs };
-  const { files, found } = await recoverLog(path, names, base);
+  const { files, recoveryState } = await recoverLog(path, names, base);
   const writer = createLogWriter(files, {
     ...options,
     onReplaced: telemetry.fileReplaced,
-    describeLoss: async (journal, size) => {
+    buildLossEntries: async (journal, size) => {
       const lost = await readLostLines(journal, size ?? 0);
       if (lost === undefined) return [];
       const gap = { reason: size === undefined ? 'file_gone' : 'file_shrank', ...lost } as const;
@@ -89,7 +89,7 @@ export async function openLog(
     },
   });
   const recoveredPoint = writer.getPoint();
-  telemetry.becameWriter(path, found, recoveredPoint.seq);
+  telemetry.becameWriter(path, recoveryState, recoveredPoint.seq);
   const reportGap = async () => {
     const gap = await findUnreportedGap(names, writer.getPoint());
     if (gap === undefined) return;
@@ -99,7 +99,7 @@ export async function openLog(
   };
   try {
     await reportGap();
-    if (found === 'shrunk' || found === 'moved') await writer.recordLoss();
+    if (recoveryState === 'shrunk' || recoveryState === 'moved') await writer.recordLoss();
     if (recoveredPoint.stream !== created) {
       await writer.startOver(base);
       await reportGap();

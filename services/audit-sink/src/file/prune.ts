@@ -4,7 +4,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import {
-  completeLatestTimes,
+  buildLatestTimesCache,
   type LogFileNames,
   parseRotationStamp,
   type RotatedLog,
@@ -94,7 +94,7 @@ async function readRemovedRange(expired: readonly RotatedLog[]): Promise<Removed
 
 /** Adds the newly rotated or compressed files to the cache that lets a search skip them. */
 export async function cacheLatestTimes(names: LogFileNames, signal: AbortSignal): Promise<void> {
-  const content = await completeLatestTimes(names, signal);
+  const content = await buildLatestTimesCache(names, signal);
   if (content === undefined) return;
   await replaceFile(names.times, content, { mode: FILE_MODE, draft: `${names.times}.new` });
   await using cache = await open(names.times);

@@ -39,7 +39,7 @@ async function prepare() {
   const names = getLogFileNames(log);
   /** Opens the log, appends lines, and abandons it without cleanup. */
   const open = async (...seqs: number[]) => {
-    const { files, found } = await recoverLog(log, names, FRESH);
+    const { files, recoveryState } = await recoverLog(log, names, FRESH);
     const writer = createLogWriter(files, {
       path: log,
       names,
@@ -47,12 +47,12 @@ async function prepare() {
       sync: true,
       onRotated: () => {},
       onReplaced: () => {},
-      describeLoss: async () => [],
+      buildLossEntries: async () => [],
     });
     const point = writer.getPoint();
     await writer.append(seqs.map(buildEntry));
     await writer.close();
-    return { found, point };
+    return { found: recoveryState, point };
   };
   await open(1, 2, 3, 4, 5);
   return { dir, log, journal: names.journal, open };

@@ -40,7 +40,7 @@ export async function recoverLog(
   logPath: string,
   names: LogFileNames,
   initialPoint: Omit<ChainPoint, 'head'>,
-): Promise<{ files: OpenFiles; found: RecoveryState }> {
+): Promise<{ files: OpenFiles; recoveryState: RecoveryState }> {
   await finishRotation(logPath, names);
   const journal = await readJournalEnd(names.journal);
   if (journal === undefined) {
@@ -51,7 +51,7 @@ export async function recoverLog(
     const previous = newest === undefined ? '' : path.basename(newest);
     return {
       files: await startNewLog(logPath, names, point, previous),
-      found: previousJournal === undefined ? 'fresh' : 'intact',
+      recoveryState: previousJournal === undefined ? 'fresh' : 'intact',
     };
   }
   const log = await statInode(logPath);
@@ -59,11 +59,11 @@ export async function recoverLog(
   const match =
     log === undefined ? 'else' : await matchLogToJournal(log, end, journal, { log: logPath, ...names });
   if (log !== undefined && match === 'all') {
-    return { files: await resumeLog(logPath, names, journal, end, log.inode), found: 'intact' };
+    return { files: await resumeLog(logPath, names, journal, end, log.inode), recoveryState: 'intact' };
   }
-  const found = match === 'beginning' ? 'shrunk' : 'moved';
-  const previous = await archiveJournal(names, found === 'shrunk' ? logPath : undefined);
-  return { files: await startNewLog(logPath, names, toChainPoint(journal), previous), found };
+  const recoveryState = match === 'beginning' ? 'shrunk' : 'moved';
+  const previous = await archiveJournal(names, recoveryState === 'shrunk' ? logPath : undefined);
+  return { files: await startNewLog(logPath, names, toChainPoint(journal), previous), recoveryState };
 }
 
 /**

@@ -32,7 +32,7 @@ async function openWriter(maxBytes = 1_000_000) {
     sync: false,
     onRotated: (file) => rotated.push(file),
     onReplaced: (change) => replaced.push(change),
-    async describeLoss(journal) {
+    async buildLossEntries(journal) {
       losses.push(journal);
       return [];
     },

@@ -28,7 +28,7 @@ export type LogWriterOptions = {
    * Builds gap entries for the lines that a log lost, based on its journal.
    * @param size the log's current size in bytes, or undefined if it is gone
    */
-  describeLoss: (journal: string, size: number | undefined) => Promise<readonly LogEntry[]>;
+  buildLossEntries: (journal: string, size: number | undefined) => Promise<readonly LogEntry[]>;
 };
 
 /** The only writer of a log. Calls must not overlap. */
@@ -143,10 +143,10 @@ async function startNextFile(
   await state.openNextFile();
 }
 
-async function collectLoss(state: State, { names, describeLoss }: LogWriterOptions): Promise<void> {
+async function collectLoss(state: State, { names, buildLossEntries }: LogWriterOptions): Promise<void> {
   const journal = path.join(names.dir, state.files.previous);
   const remainingLog = await statInode(journal.slice(0, -path.extname(journal).length));
-  state.pendingGaps.push(...(await describeLoss(journal, remainingLog?.size)));
+  state.pendingGaps.push(...(await buildLossEntries(journal, remainingLog?.size)));
 }
 
 /** @returns false if the log has been deleted, in which case the chunk does not count as written */

@@ -15,7 +15,7 @@ type ListSlimmer = {
 };
 
 /** A run of bytes: either an event's body or the text between two bodies. */
-type Segment = { chunks: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
+type Segment = { chunks: Buffer[]; bytes: number; eventIndex: number | undefined; isDropped: boolean };
 
 const BODY_FIELDS: ReadonlySet<string> = new Set(['requestObject', 'responseObject']);
 const MAX_KEY_LENGTH = 'responseObject'.length;
@@ -39,8 +39,8 @@ const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
 export function createListSlimmer(maxBytes: number): ListSlimmer {
   const segments: Segment[] = [];
   let keptBytes = 0;
-  const startSegment = (event?: number): Segment => {
-    const segment: Segment = { chunks: [], bytes: 0, event, isDropped: false };
+  const startSegment = (eventIndex?: number): Segment => {
+    const segment: Segment = { chunks: [], bytes: 0, eventIndex, isDropped: false };
     segments.push(segment);
     return segment;
   };
@@ -61,16 +61,16 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
   return {
     write(chunk) {
       let from = 0;
-      scan(chunk, (offset, event) => {
+      scan(chunk, (offset, eventIndex) => {
         appendChunk(chunk.subarray(from, offset));
         from = offset;
-        current = startSegment(event);
+        current = startSegment(eventIndex);
       });
       appendChunk(chunk.subarray(from));
     },
     end() {
-      const slimmed = segments.flatMap(({ isDropped, event }) =>
-        isDropped && event !== undefined ? [event] : [],
+      const slimmed = segments.flatMap(({ isDropped, eventIndex }) =>
+        isDropped && eventIndex !== undefined ? [eventIndex] : [],
       );
       return { text: Buffer.concat(segments.flatMap(({ chunks }) => chunks)), slimmed: new Set(slimmed) };
     },
@@ -79,7 +79,7 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
 
 /** @returns how many bytes were freed */
 function dropLargest(segments: readonly Segment[], bytesToFree: number): number {
-  const bodies = segments.filter(({ event, isDropped }) => event !== undefined && !isDropped);
+  const bodies = segments.filter(({ eventIndex, isDropped }) => eventIndex !== undefined && !isDropped);
   let freedBytes = 0;
   for (const body of bodies.sort((a, b) => b.bytes - a.bytes)) {
     if (freedBytes >= bytesToFree) break;
@@ -96,14 +96,14 @@ function dropLargest(segments: readonly Segment[], bytesToFree: number): number 
  */
 function createScanner() {
   let depth = 0;
-  let event = 0;
+  let eventIndex = 0;
   let inString = false;
   let isEscaped = false;
   let inBody = false;
   /** The last string read in the list object or an event. It is a key if a colon follows. */
   let text = '';
   let listKey = '';
-  return (chunk: Buffer, onEdge: (offset: number, event?: number) => void) => {
+  return (chunk: Buffer, onEdge: (offset: number, eventIndex?: number) => void) => {
     const endBody = (offset: number) => {
       if (inBody && depth === EVENT_DEPTH) onEdge(offset);
       if (depth === EVENT_DEPTH) inBody = false;
@@ -124,11 +124,11 @@ function createScanner() {
         depth -= 1;
       } else if (code === COMMA) {
         endBody(offset);
-        if (depth === 2 && listKey === 'items') event += 1;
+        if (depth === 2 && listKey === 'items') eventIndex += 1;
       } else if (code === COLON && depth === 1) listKey = text;
       else if (code === COLON && depth === EVENT_DEPTH && listKey === 'items' && BODY_FIELDS.has(text)) {
         inBody = true;
-        onEdge(offset + 1, event);
+        onEdge(offset + 1, eventIndex);
       }
     }
   };

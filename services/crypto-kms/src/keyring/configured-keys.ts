@@ -86,8 +86,8 @@ async function loadRootKey(
   const setting = `${prefix}_COMMAND`;
   const other = (['file', 'base64'] as const).find((kind) => source[kind] !== undefined);
   if (other !== undefined) throw misconfigured(`${names[other]} and ${setting} are both set; set one`);
-  const { printed, warning } = await runKeyCommand(command, setting);
-  const bytes = decodeBase64(printed);
+  const { stdout, warning } = await runKeyCommand(command, setting);
+  const bytes = decodeBase64(stdout);
   // Don't let `toKey` suggest generating a key, because a new one wouldn't decrypt anything.
   if (bytes?.length !== KEY_BYTES)
     throw misconfigured(`${setting} must print the base64 of ${KEY_BYTES} bytes, and nothing else`);

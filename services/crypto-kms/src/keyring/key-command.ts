@@ -22,9 +22,9 @@ export async function runKeyCommand(
   command: string,
   setting: string,
   timeoutS?: number,
-): Promise<{ printed: string; warning: string | undefined }> {
+): Promise<{ stdout: string; warning: string | undefined }> {
   const { exitStatus, stdout, stderr } = await tryKeyCommand(command, setting, { timeoutS });
-  if (exitStatus === 0) return { printed: stdout, warning: findKeyWarning(stderr) };
+  if (exitStatus === 0) return { stdout, warning: findKeyWarning(stderr) };
   throw new ColonnadeError('misconfigured', `${setting} ${describeKeyCommandFailure(exitStatus, stderr)}`);
 }
 

@@ -39,11 +39,11 @@ async function prepare(t: TestContext) {
     };
   }
   await setScript(WORKING_SCRIPT);
-  return { state, behave: setScript, open, start, countRuns: async () => (await readFile(runs)).length };
+  return { state, setScript, open, start, countRuns: async () => (await readFile(runs)).length };
 }
 
 test('repeats a check after a harmless failure, and never reports the key', async (t) => {
-  const { behave, start } = await prepare(t);
+  const { setScript, start } = await prepare(t);
   const check = await start();
   const cases: [string, RegExp][] = [
     [
@@ -58,43 +58,43 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
     ],
   ];
   for (const [script, expected] of cases) {
-    await behave(script);
+    await setScript(script);
     assert.match(await check(), expected);
   }
 });
 
 test('reports a warning from startup without running the command again', async (t) => {
-  const { behave, open, countRuns } = await prepare(t);
-  await behave(`${WORKING_SCRIPT}; echo 'root key warning: expires soon' >&2`);
+  const { setScript, open, countRuns } = await prepare(t);
+  await setScript(`${WORKING_SCRIPT}; echo 'root key warning: expires soon' >&2`);
   const last = (await open())?.getLastReport();
   assert.deepEqual([last?.state, last?.cause, await countRuns()], ['warning', 'expires soon', 1]);
 });
 
 test('all replicas together try a wrong PIN once, until one of them starts again', async (t) => {
-  const { behave, start, countRuns } = await prepare(t);
+  const { setScript, start, countRuns } = await prepare(t);
   const first = await start();
   const second = await start();
-  await behave('echo wrong PIN >&2; exit 1');
+  await setScript('echo wrong PIN >&2; exit 1');
   for (const check of [first, second, first, second]) assert.match(await check(), /^paused: .*wrong PIN$/u);
   assert.equal(await countRuns(), 1);
-  await behave(WORKING_SCRIPT);
+  await setScript(WORKING_SCRIPT);
   await start();
   assert.deepEqual([await first(), await second()], ['ok: ', 'ok: ']);
 });
 
 test('tries a wrong PIN once, even if a pipeline hides the exit code', async (t) => {
-  const { behave, start, countRuns } = await prepare(t);
+  const { setScript, start, countRuns } = await prepare(t);
   const check = await start();
-  await behave('{ echo wrong PIN >&2; exit 1; } | base64');
+  await setScript('{ echo wrong PIN >&2; exit 1; } | base64');
   for (let round = 0; round < 2; round++) assert.match(await check(), /^paused: .*wrong PIN$/u);
   assert.equal(await countRuns(), 1);
 });
 
 test('does not try a wrong PIN again while the pause cannot be saved', async (t) => {
-  const { state, behave, start, countRuns } = await prepare(t);
+  const { state, setScript, start, countRuns } = await prepare(t);
   const create = () => Promise.reject(new ColonnadeError('bus_unavailable', 'NATS is down'));
   const check = await start({ ...state, create });
-  await behave('exit 1');
+  await setScript('exit 1');
   for (let round = 0; round < 2; round++) await assert.rejects(check(), { code: 'bus_unavailable' });
   assert.equal(await countRuns(), 1);
 });

@@ -58,22 +58,22 @@ export function keyRoutes(
       });
     }),
     createRoute(kmsSetMinVersion, (request, call) =>
-      changeVersion(kmsSetMinVersion, request, call, async (key) => {
-        await key.setMinVersion(request.version);
+      changeVersion(kmsSetMinVersion, request, call, async (keyring) => {
+        await keyring.setMinVersion(request.version);
         telemetry.minVersionSet(request);
         return {};
       }),
     ),
     createRoute(kmsDestroyKey, (request, call) =>
-      changeVersion(kmsDestroyKey, request, call, async (key) => {
-        const version = await key.destroy(request.version, undoMs);
+      changeVersion(kmsDestroyKey, request, call, async (keyring) => {
+        const version = await keyring.destroy(request.version, undoMs);
         telemetry.keyDestroyed(version);
         return { version };
       }),
     ),
     createRoute(kmsUndestroyKey, (request, call) =>
-      changeVersion(kmsUndestroyKey, request, call, async (key) => {
-        const version = await key.undestroy(request.version);
+      changeVersion(kmsUndestroyKey, request, call, async (keyring) => {
+        const version = await keyring.undestroy(request.version);
         telemetry.keyUndestroyed(version);
         return { version };
       }),

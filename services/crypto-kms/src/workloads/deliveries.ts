@@ -12,7 +12,7 @@ import { checkAudience, type IdentityDeps, toAuditUser } from './routes.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
 type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
-  signing: Pick<SigningKeys, 'getSigner'>;
+  signingKeys: Pick<SigningKeys, 'getSigner'>;
   mac: Mac;
 };
 
@@ -24,7 +24,7 @@ export function deliveryRoutes(deps: DeliveryDeps): Route[] {
   return [permitRoute(deps), deliverRoute(deps)];
 }
 
-function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
+function permitRoute({ guard, audiences, signingKeys, mac }: DeliveryDeps): Route {
   return createRoute(kmsPermitDelivery, (message, call) => {
     const { task, audience, algorithm } = message;
     const reveals = [{ tgt_type: 'task' as const }];
@@ -32,7 +32,7 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
     return guard(request, runAudited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
-      await signing.getSigner(algorithm ?? 'EdDSA');
+      await signingKeys.getSigner(algorithm ?? 'EdDSA');
       return { audience, algorithm, permit: computePermit(mac, message) };
     });
   });

@@ -197,7 +197,7 @@ type WorkloadOpenDeps = {
   keys: KekProvider;
   tokens: Pick<WorkloadTokens, 'verify'>;
   tasks: Pick<TaskView, 'requireLive'>;
-  limit: RateLimiter;
+  rateLimiter: RateLimiter;
   trail: AuditTrail;
   telemetry: Telemetry;
 };
@@ -210,7 +210,7 @@ export function openForWorkloadRoute({
   keys,
   tokens,
   tasks,
-  limit,
+  rateLimiter,
   trail,
   telemetry,
 }: WorkloadOpenDeps): Route {
@@ -224,7 +224,7 @@ export function openForWorkloadRoute({
       async () => {
         if (workload.kind === 'task') await tasks.requireLive(workload.task);
         checkBatchBytes(items);
-        if (!limit.take(sub, items.length).allowed)
+        if (!rateLimiter.take(sub, items.length).allowed)
           throw new ColonnadeError(
             'rate_limited',
             'the workload has exceeded its rate limit for items per second',

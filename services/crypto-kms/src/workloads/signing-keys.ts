@@ -48,9 +48,9 @@ export function createSigningKeys(
 ): SigningKeys {
   const derived = new Map<string, Promise<readonly [VersionKey, VersionKey]>>();
   const getDerivedKeys = (kid: string, version: number, key: KeyObject) => {
-    const keyPair = derived.get(kid) ?? deriveVersionKeys(version, key);
-    derived.set(kid, keyPair);
-    return keyPair;
+    const versionKeys = derived.get(kid) ?? deriveVersionKeys(version, key);
+    derived.set(kid, versionKeys);
+    return versionKeys;
   };
   const refresh = keyring === undefined ? undefined : throttleRefresh(keyring, REFRESH_INTERVAL_MS);
   const listPublished = async (): Promise<VersionKey[]> => {

@@ -70,15 +70,20 @@ export function createWorkloads(
     mac: Mac;
     revocations: Revocations;
     guard: GrantGuard;
-    limit: RateLimiter;
+    rateLimiter: RateLimiter;
     trail: AuditTrail;
     telemetry: Telemetry;
     nowS: () => number;
   },
 ): Workloads {
   const { bus, revocations, nowS, telemetry } = deps;
-  const signing = createSigningKeys(state.keyring, Date.now, state.rsaKeys);
-  const tokens = createWorkloadTokens({ keys: signing, issuer: config.identityIssuer, revocations, nowS });
+  const signingKeys = createSigningKeys(state.keyring, Date.now, state.rsaKeys);
+  const tokens = createWorkloadTokens({
+    keys: signingKeys,
+    issuer: config.identityIssuer,
+    revocations,
+    nowS,
+  });
   const tasks = createTaskView({
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),
     onError(error) {
@@ -91,12 +96,12 @@ export function createWorkloads(
   return {
     routes: [
       ...workloadRoutes({ ...deps, tokens, enrollments, hostKeys, tasks, audiences }),
-      ...deliveryRoutes({ ...deps, tokens, signing, tasks, audiences }),
+      ...deliveryRoutes({ ...deps, tokens, signingKeys, tasks, audiences }),
       openForWorkloadRoute({ ...deps, tokens, tasks }),
     ],
     tokens,
     hostKeys,
-    jwks: () => signing.jwks(),
+    jwks: () => signingKeys.jwks(),
     tasks,
   };
 }

@@ -16,8 +16,8 @@ import { packPolicy, unpackPolicy } from './packed-policy.ts';
 import {
   COLLECTIONS_FILE,
   getPolicyFolders,
-  readDigest,
   readPolicy,
+  readPolicyDigest,
   repairFolders,
 } from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
@@ -90,7 +90,7 @@ async function startWorld(compatibility?: Compatibility) {
 const buildCompiled = (v: unknown, secrets: string[] = [], ids = IDS) =>
   ids.map((id) => ({ minion: buildMinion(id), result: { pillar: fromPlain({ v }) as Value, secrets } }));
 const listSwappedIds = (store: GenerationStore) => store.listSwapped().map(({ id }) => id);
-const broken = () => {
+const throwUnavailable = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
 
@@ -119,7 +119,7 @@ test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the pol
     `{${values},"colonnade:collections":["db"]}\n`,
   ]);
   for (const id of IDS)
-    assert.equal(await readDigest(world.getFolders(id).current), store.readAllDigests().get('east/a'));
+    assert.equal(await readPolicyDigest(world.getFolders(id).current), store.readAllDigests().get('east/a'));
 
   const { current } = world.getFolders('c');
   await mkdir(path.join(current, COLLECTIONS_FILE));
@@ -170,8 +170,8 @@ describe('activating policies in a batch', () => {
 
   /** Where the generation is interrupted, and which policies are active before the repair. */
   const interruptions: readonly [string, (store: GenerationStore) => GenerationStore, number][] = [
-    ['before the fence', (store) => ({ ...store, beginSwap: broken }), 1],
-    ['after the swaps, before their note', (store) => ({ ...store, recordSwapped: broken }), 2],
+    ['before the fence', (store) => ({ ...store, beginSwap: throwUnavailable }), 1],
+    ['after the swaps, before their note', (store) => ({ ...store, recordSwapped: throwUnavailable }), 2],
   ];
   for (const [when, interrupt, activeVersion] of interruptions) {
     for (const desiredVersion of [2, 1]) {
@@ -363,7 +363,7 @@ describe('activating policies with per-minion hooks', () => {
 
   test('the next generation runs the node-finished hooks that an interrupted one missed, under the original ID', async () => {
     await using world = await startWorld();
-    const step = world.createStep(world.open(), { hasHooks, runNodeFinished: broken });
+    const step = world.createStep(world.open(), { hasHooks, runNodeFinished: throwUnavailable });
     await assert.rejects(step.processBatch(buildCompiled(1)), { code: 'unavailable' });
     assert.deepEqual(world.ran, ['ready g a']);
     const next = world.open();

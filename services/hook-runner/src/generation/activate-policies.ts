@@ -12,7 +12,7 @@ import {
   type PolicyFolders,
   type PolicyOrigin,
   purgePlaintextArchive,
-  readDigest,
+  readPolicyDigest,
   swapFolders,
   writeNextPolicy,
 } from './policy-folders.ts';
@@ -22,7 +22,7 @@ export type NewPolicy = SwappedPolicy & {
   text: string;
   origin?: PolicyOrigin | undefined;
   /** True if the active policies are unknown. An interrupted generation may already have activated the new ones. */
-  unknown: boolean;
+  isActiveUnknown: boolean;
 };
 export type ActivationContext = {
   generation: string;
@@ -143,13 +143,13 @@ async function rebuildReported(
 ): Promise<readonly NewPolicy[]> {
   const { shared } = context.store;
   const reported = allPolicies.filter(
-    ({ unknown, minion, digest }) => unknown && shared.findInheritedDigest(minion) === digest,
+    ({ isActiveUnknown, minion, digest }) => isActiveUnknown && shared.findInheritedDigest(minion) === digest,
   );
   if (reported.length === 0) return allPolicies;
   const handled = new Set(reported);
   const rebuilt = await filterMinions(reported, async (policy) => {
     const folders = getFolders(context, policy.minion);
-    const actualDigest = await readDigest(folders.current);
+    const actualDigest = await readPolicyDigest(folders.current);
     if (actualDigest === policy.digest) return true;
     // If a minion is served from its generation and has no folder, its policies must be shared with the standbys again.
     if (actualDigest !== undefined || policy.origin?.sources !== undefined) {
@@ -199,7 +199,10 @@ async function shareWithStandbys(
 
 /** Whether an interrupted generation has already activated these policies. */
 async function isAlreadyActive(policy: NewPolicy, context: ActivationContext): Promise<boolean> {
-  return policy.unknown && (await readDigest(getFolders(context, policy.minion).current)) === policy.digest;
+  return (
+    policy.isActiveUnknown &&
+    (await readPolicyDigest(getFolders(context, policy.minion).current)) === policy.digest
+  );
 }
 
 /**

@@ -8,7 +8,7 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { checkPolicyFolders } from './check-folders.ts';
-import { getPolicyFolders, readDigest, swapFolders, writeNextPolicy } from './policy-folders.ts';
+import { getPolicyFolders, readPolicyDigest, swapFolders, writeNextPolicy } from './policy-folders.ts';
 import { serializePolicy } from './policy-text.ts';
 
 test('regenerates only the minions whose folder does not match the recorded digest', async () => {
@@ -52,6 +52,6 @@ test('regenerates only the minions whose folder does not match the recorded dige
   );
   assert.deepEqual(touched.sort(), expected);
   assert.deepEqual([...store.readAllDigests().keys()].sort(), ['east/cut', 'east/same']);
-  assert.equal(await readDigest(getFolders('cut').current), current.digest);
-  assert.equal(await readDigest(getFolders('back').current), before.digest);
+  assert.equal(await readPolicyDigest(getFolders('cut').current), current.digest);
+  assert.equal(await readPolicyDigest(getFolders('back').current), before.digest);
 });

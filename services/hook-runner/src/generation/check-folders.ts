@@ -3,7 +3,7 @@ import { forEachConcurrently } from '../for-each.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { formatMinionName, parseMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { getPolicyFolders, listMinionFolders, readDigest, repairFolders } from './policy-folders.ts';
+import { getPolicyFolders, listMinionFolders, readPolicyDigest, repairFolders } from './policy-folders.ts';
 
 /** How many folders are checked at once. */
 const CONCURRENCY = 8;
@@ -35,7 +35,7 @@ export async function checkPolicyFolders(
     // A folder that cannot be repaired only affects its own minion, which fails in its next generation.
     await repairFolders(folders).catch((error) => telemetry.policiesUnusable(name, error));
     const digest = storedDigests.get(name);
-    if (digest !== undefined && digest !== (await readDigest(folders.current))) mismatched.push(name);
+    if (digest !== undefined && digest !== (await readPolicyDigest(folders.current))) mismatched.push(name);
     checked += 1;
     if (checked % LOG_EVERY === 0 || checked === names.size) {
       telemetry.policiesChecked(checked, names.size, performance.now() - startedMs);

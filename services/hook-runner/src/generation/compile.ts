@@ -117,9 +117,9 @@ async function requestCompile(
   }
 }
 
-type Item = z.output<typeof mergerCompile.response>['items'][number];
+type CompileItem = z.output<typeof mergerCompile.response>['items'][number];
 
-function toCompileResult(item: Item | undefined): CompiledMinion['result'] {
+function toCompileResult(item: CompileItem | undefined): CompiledMinion['result'] {
   if (item?.ok) return item.result;
   const { code = 'internal', message = 'pillar-merger returned no result for this minion' } =
     item?.error ?? {};

@@ -14,7 +14,13 @@ import type { Telemetry } from '../telemetry.ts';
 import type { MinionFailure } from './activate-policies.ts';
 import { compileMinions, fetchEstateTotals, findTouchedMinions } from './compile.ts';
 import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
-import { formatNodeIds, getInfoFiles, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
+import {
+  formatNodeIds,
+  getInfoFiles,
+  writeFailureMessage,
+  writeNodeIds,
+  writeUpdatedMinions,
+} from './info-files.ts';
 import { createMinionStep } from './minion-step.ts';
 import type { RunningGeneration } from './progress.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';
@@ -80,15 +86,15 @@ export async function runGeneration(
     telemetry.generationStarted(id, pending.touched.length, causes, totals),
   );
   const startResult = await begin().finally(() => logged);
-  const report = (minions: Pick<MinionReport, 'compiled' | 'failed'>, coversAllMinions: boolean) => {
+  const sendReport = (minions: Pick<MinionReport, 'compiled' | 'failed'>, coversAllMinions: boolean) => {
     const follows = coversAllMinions ? undefined : store.history(1)[0]?.id;
     return reportMinions(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch((error) =>
       telemetry.minionReportFailed(id, error),
     );
   };
   if ('reason' in startResult) {
-    await report({ compiled: [], failed: [] }, false);
-    return await finish(id, { failed: [], ...startResult, causes }, undefined, {
+    await sendReport({ compiled: [], failed: [] }, false);
+    return await finishGeneration(id, { failed: [], ...startResult, causes }, undefined, {
       config,
       deps,
       hooks,
@@ -110,7 +116,7 @@ export async function runGeneration(
   step.failed.push(...(await watch.time(GENERATION_STEPS.remove, removeDeleted)));
   if (deps.stop.intake.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
   const coversAllMinions = pending.touched.some(({ kind }) => kind === 'all');
-  await report(
+  await sendReport(
     { compiled: step.digested, failed: step.failed.map(({ minion }) => minion) },
     coversAllMinions,
   );
@@ -122,7 +128,7 @@ export async function runGeneration(
       ? undefined
       : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
   const work = { pending, checked: [...minions, ...pending.gone], retries };
-  return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
+  return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
 /**
@@ -176,7 +182,7 @@ type FinishContext = {
  * Reports the outcome. Without `work`, the changes stay pending. `updated` includes minions that were updated by an
  * earlier, interrupted generation.
  */
-async function finish(
+async function finishGeneration(
   id: string,
   outcome: Pick<GenerationRecord, 'failed' | 'reason' | 'causes'>,
   work: CompletedWork | undefined,
@@ -190,7 +196,7 @@ async function finish(
     updated: updated.map(formatMinionName),
     ...outcome,
   };
-  await watch.time(GENERATION_STEPS.saveInfo, () => writeUpdated(record, updated, config.stateDir));
+  await watch.time(GENERATION_STEPS.saveInfo, () => writeInfoFiles(record, updated, config.stateDir));
   const refresh = await watch.time(GENERATION_STEPS.endHooks, () =>
     runEndHooks(record, updated, config.stateDir, hooks),
   );
@@ -201,7 +207,7 @@ async function finish(
   return record;
 }
 
-async function writeUpdated(
+async function writeInfoFiles(
   record: GenerationRecord,
   updated: readonly AffectedMinionInfo[],
   stateDir: string,
@@ -210,8 +216,8 @@ async function writeUpdated(
   const servers = updated.filter(isPolicyServer).map(({ id }) => id);
   const nodes = updated.filter((minion) => !isPolicyServer(minion)).map(({ id }) => id);
   await writeNodeIds(files, formatNodeIds(record.id, servers, nodes));
-  await writeMinions(files, record.id, record.updated);
-  if (record.status === 'failed') await writeFailure(files, record.id, formatFailureMessage(record));
+  await writeUpdatedMinions(files, record.id, record.updated);
+  if (record.status === 'failed') await writeFailureMessage(files, record.id, formatFailureMessage(record));
 }
 
 /**

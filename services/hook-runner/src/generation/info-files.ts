@@ -37,12 +37,13 @@ export function formatNodeIds(
   servers: readonly string[],
   nodes: readonly string[],
 ): string {
-  const array = (name: string, ids: readonly string[]) => `${name}=(${ids.map(quoteForBash).join(' ')})\n`;
+  const formatArray = (name: string, ids: readonly string[]) =>
+    `${name}=(${ids.map(quoteForBash).join(' ')})\n`;
   return [
     `# Minions whose policies the generation of ${generation} updated\n`,
-    array('RUDDER_UPDATED_POLICY_SERVER_IDS', servers),
-    array('RUDDER_UPDATED_NODE_IDS', nodes),
-    array('RUDDER_NODE_IDS', [...servers, ...nodes]),
+    formatArray('RUDDER_UPDATED_POLICY_SERVER_IDS', servers),
+    formatArray('RUDDER_UPDATED_NODE_IDS', nodes),
+    formatArray('RUDDER_NODE_IDS', [...servers, ...nodes]),
   ].join('');
 }
 
@@ -54,7 +55,7 @@ export async function writeNodeIds(files: InfoFiles, text: string): Promise<void
  * Writes one `master/minion` line per minion. No escaping is needed, because IDs cannot contain a newline or start with
  * `#`.
  */
-export async function writeMinions(
+export async function writeUpdatedMinions(
   files: InfoFiles,
   generation: string,
   minions: readonly string[],
@@ -63,6 +64,10 @@ export async function writeMinions(
   await replaceKeepingOld(files.minions, head + minions.map((minion) => `${minion}\n`).join(''));
 }
 
-export async function writeFailure(files: InfoFiles, generation: string, message: string): Promise<void> {
+export async function writeFailureMessage(
+  files: InfoFiles,
+  generation: string,
+  message: string,
+): Promise<void> {
   await replaceKeepingOld(files.failure, `# The generation of ${generation} failed\n${message}\n`);
 }

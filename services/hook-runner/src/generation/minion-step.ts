@@ -115,12 +115,12 @@ function findChanged(
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = serializePolicy(result);
     digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
-    const before = storedDigests.get(formatMinionName(minion));
-    if (!rewrite && before === digest) return [];
-    const unknown = !rewrite && before === undefined;
+    const storedDigest = storedDigests.get(formatMinionName(minion));
+    if (!rewrite && storedDigest === digest) return [];
+    const isActiveUnknown = !rewrite && storedDigest === undefined;
     const { pillar, sources } = result;
     const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_KEY);
-    return [{ minion, digest, text, unknown, origin: hasOrigin ? { sources } : undefined }];
+    return [{ minion, digest, text, isActiveUnknown, origin: hasOrigin ? { sources } : undefined }];
   });
 }
 

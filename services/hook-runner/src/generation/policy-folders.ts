@@ -97,7 +97,7 @@ export function parseOrigin(text: Uint8Array | undefined): PolicyOrigin {
 }
 
 /** Returns the `serializePolicy` digest of the policies in a folder, or undefined if they are missing or unreadable. */
-export async function readDigest(folder: string): Promise<string | undefined> {
+export async function readPolicyDigest(folder: string): Promise<string | undefined> {
   const pillar = await readPolicy(folder).catch(() => undefined);
   if (pillar === undefined) return undefined;
   const { sources } = await readOrigin(folder);
@@ -163,10 +163,10 @@ async function removePolicies(folder: string): Promise<void> {
  */
 export async function purgePlaintextArchive({ archive }: PolicyFolders, text: string): Promise<void> {
   if (!text.includes('"$enc":')) return;
-  const before = await readPolicy(archive).catch(() => undefined);
-  if (before === undefined) return;
+  const archivedPolicy = await readPolicy(archive).catch(() => undefined);
+  if (archivedPolicy === undefined) return;
   const currentEntries = Object.entries(parseValue(text) as ValueObject);
-  if (currentEntries.some(([name, value]) => isNewlySealed(before[name], value)))
+  if (currentEntries.some(([name, value]) => isNewlySealed(archivedPolicy[name], value)))
     await rm(archive, { recursive: true, force: true });
 }
 

@@ -80,10 +80,10 @@ test('a doubted date removes no orphan, and a minion that returns meanwhile is n
   let nowMs: number | undefined = 0;
   const dateGuard = { trustedNowMs: () => nowMs };
   using runs = openRunStore(path.join(dir.path, 'hooks.sqlite'), { dateGuard });
-  const findLost = (...ids: string[]) => runs.generations.trackOrphans(ids.map(east), DAY_MS);
-  findLost('deleted', 'returned');
+  const findExpiredOrphans = (...ids: string[]) => runs.generations.trackOrphans(ids.map(east), DAY_MS);
+  findExpiredOrphans('deleted', 'returned');
   nowMs = undefined;
-  assert.deepEqual(findLost('deleted'), []);
+  assert.deepEqual(findExpiredOrphans('deleted'), []);
   nowMs = 2 * DAY_MS;
-  assert.deepEqual(findLost('deleted', 'returned'), [east('deleted')]);
+  assert.deepEqual(findExpiredOrphans('deleted', 'returned'), [east('deleted')]);
 });

@@ -19,7 +19,7 @@ type CompileStub = (minion: string) => unknown;
 /** Sets up a scheduler with a real store and a clock that the test controls. */
 async function startWorld(
   compile: CompileStub,
-  refusal?: () => string | undefined,
+  getVetoReason?: () => string | undefined,
   wrapStore: (store: GenerationStore) => GenerationStore = (store) => store,
 ) {
   const resources = new AsyncDisposableStack();
@@ -61,7 +61,7 @@ async function startWorld(
   const runner: GenerationDeps['runner'] = {
     hasHooks: async () => false,
     async run({ event }) {
-      const reason = event === 'policy-generation-started' ? refusal?.() : undefined;
+      const reason = event === 'policy-generation-started' ? getVetoReason?.() : undefined;
       const fault = reason === undefined ? undefined : new ColonnadeError('unavailable', reason);
       return { status: fault === undefined ? 'ok' : 'error', results: [], notRun: [], fault };
     },
@@ -69,7 +69,7 @@ async function startWorld(
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
   telemetry.generationStarted = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
-  const never = new AbortController().signal;
+  const neverAborted = new AbortController().signal;
   const scheduler = createScheduler(config, { bus: { request }, store, runner, telemetry }, () => nowMs);
   /**
    * Advances the clock and runs rounds the way the job does.
@@ -78,7 +78,7 @@ async function startWorld(
   const run = async (afterMs = 0): Promise<number> => {
     nowMs += afterMs;
     for (;;) {
-      const next = await scheduler.generateIfDue({ intake: never, hooks: never });
+      const next = await scheduler.generateIfDue({ intake: neverAborted, hooks: neverAborted });
       if (next !== 'more') return next?.pauseMs ?? assert.fail('a round names its pause');
     }
   };

@@ -52,9 +52,9 @@ export function createScheduler(
     return trace;
   };
   const planRetry = (id: string, { why, initialMs }: GenerationFailure): Retry => {
-    const wait = computeGenerationBackoff(why === retry?.reason ? retry.failures + 1 : 1, initialMs);
-    telemetry.generationRetryScheduled(id, wait);
-    const { failures, atLeastMs, atMostMs } = wait;
+    const backoff = computeGenerationBackoff(why === retry?.reason ? retry.failures + 1 : 1, initialMs);
+    telemetry.generationRetryScheduled(id, backoff);
+    const { failures, atLeastMs, atMostMs } = backoff;
     return { reason: why, failures, earliestMs: nowMs() + atLeastMs, latestMs: nowMs() + atMostMs };
   };
   const generateIfDue = async (stop: GenerationDeps['stop']): Promise<NextRound> => {

@@ -8,8 +8,8 @@ const FULL_SHARE = 0.8;
 /** Pruning frees this much extra space, so that it rarely has to run. */
 const SPARE_SHARE = 0.05;
 const POLICIES_SHARE = 0.6;
-const ROUND_SHARE = 0.1;
-const ROUND_BYTES = 1024 * 1024;
+const BATCH_SHARE = 0.1;
+const MAX_BATCH_BYTES = 1024 * 1024;
 /** The maximum overhead that NATS adds to each row. */
 const MESSAGE_OVERHEAD_BYTES = 300;
 
@@ -31,17 +31,17 @@ export function createHistoryCapacity(initialMaxBytes: number, stream: Stream) {
     /** The limit for all accepted policies combined. */
     policyBytes: () => maxBytes * POLICIES_SHARE,
     /** The limit for one batch of rows. */
-    roundBytes: () => Math.min(ROUND_BYTES, maxBytes * ROUND_SHARE),
+    maxBatchBytes: () => Math.min(MAX_BATCH_BYTES, maxBytes * BATCH_SHARE),
     /** Rereads the limit, which an operator can raise at any time. */
     async readLimit(): Promise<void> {
       ({ maxBytes } = await stream.readSize());
     },
     async ensureCapacity(rows: readonly HistoryRow[]): Promise<void> {
       const bytes = rows.reduce((sum, { payload }) => sum + payload.length + MESSAGE_OVERHEAD_BYTES, 0);
-      const excess = () => usedBytes + bytes - maxBytes * FULL_SHARE;
-      while (excess() > 0) {
+      const excessBytes = () => usedBytes + bytes - maxBytes * FULL_SHARE;
+      while (excessBytes() > 0) {
         ({ bytes: usedBytes, maxBytes } = await stream.readSize());
-        if (excess() > 0 && !(await stream.dropHistory(excess() + maxBytes * SPARE_SHARE))) break;
+        if (excessBytes() > 0 && !(await stream.dropHistory(excessBytes() + maxBytes * SPARE_SHARE))) break;
       }
       usedBytes += bytes;
     },

@@ -70,7 +70,7 @@ export function startHistoryCopy(
   const sendChanges = async (): Promise<NextRound> => {
     await lease.renewIfDue();
     if (failover.isEnding()) await failover.end();
-    const hadChanges = await store.rows.sendChanged(ROW_BATCH_SIZE, send, capacity.roundBytes());
+    const hadChanges = await store.rows.sendChanged(ROW_BATCH_SIZE, send, capacity.maxBatchBytes());
     endRound();
     return hadChanges ? 'more' : undefined;
   };

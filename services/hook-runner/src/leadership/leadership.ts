@@ -51,7 +51,7 @@ export type LeadershipDeps = {
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
   /** @param term undefined for a leader without a lease */
-  work(lead: RunnerLeadership, standDown: AbortSignal, term: string | undefined): Promise<void>;
+  work(leadership: RunnerLeadership, standDown: AbortSignal, term: string | undefined): Promise<void>;
 };
 
 /**
@@ -61,8 +61,8 @@ export type LeadershipDeps = {
 export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal): Promise<void> {
   const { config, bus, telemetry, fitness, setCanLead } = deps;
   const lockFile = path.join(config.stateDir, 'leader.lock');
-  const change = fitness.nextChange();
-  const signal = AbortSignal.any([stopping, change]);
+  const fitnessChanged = fitness.nextChange();
+  const signal = AbortSignal.any([stopping, fitnessChanged]);
   using standbyResources = new DisposableStack();
   standbyResources.use(bus.serveVitals('hook-runner', deps.readStandbyVitals));
   if (fitness.isStandingDown()) return await waitForAbort(signal);
@@ -72,15 +72,15 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.waitingForLock(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
-  using lead = openLeadership(
+  using leadership = openLeadership(
     path.join(config.stateDir, 'hooks.sqlite'),
     lock,
     deps.dateGuard,
     () => lease?.isHeld() !== false,
   );
-  const { store } = lead;
+  const { store } = leadership;
   if (config.historyCopy) store.lineage.recordOpened();
-  const stopWaiting = AbortSignal.any([signal, lead.lost]);
+  const stopWaiting = AbortSignal.any([signal, leadership.lost]);
   await terminateOrphans(store, config.graceMs, telemetry);
   await using leaseResources = new AsyncDisposableStack();
   let copy: HistoryCopy | undefined;
@@ -92,7 +92,7 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
     if (claim === undefined) return;
     lease = leaseResources.use(claim.lease);
     copy = leaseResources.use(await takeOver({ ...deps, store }, claim, deps.stopHooks));
-    leaseResources.use(killHooksOnLeaseLoss(lease, lead, telemetry));
+    leaseResources.use(killHooksOnLeaseLoss(lease, leadership, telemetry));
     await sharePolicies({ ...deps, store }, claim);
   } else {
     await waitForOtherReaders(deps, stopWaiting);
@@ -102,11 +102,11 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
   setCanLead(true);
   telemetry.becameLeader(lockFile);
   using _reportEnd = { [Symbol.dispose]: telemetry.leadershipEnded };
-  using _reportLoss = addAbortListener(lead.lost, () =>
+  using _reportLoss = addAbortListener(leadership.lost, () =>
     telemetry.leadershipLost(lockFile, lease?.lost.aborted === true),
   );
-  await deps.work(lead, change, lease?.term);
-  if (change.aborted) copy?.handOver();
+  await deps.work(leadership, fitnessChanged, lease?.term);
+  if (fitnessChanged.aborted) copy?.handOver();
 }
 
 /**
@@ -140,22 +140,20 @@ function openLeadership(
   dateGuard: DateWatch,
   isLeased: () => boolean,
 ): Disposable & RunnerLeadership & Pick<LockMonitor, 'giveUp'> {
-  let hold: LockMonitor | undefined;
+  let currentMonitor: LockMonitor | undefined;
   const store = openRunStore(file, {
     dateGuard,
-    isHeld: () => hold?.isHeld() === true,
-    onLost: () => hold?.giveUp(),
+    isHeld: () => currentMonitor?.isHeld() === true,
+    onLost: () => currentMonitor?.giveUp(),
   });
   const initialIdentity = getFileIdentity(file);
-  const watchedHold = monitorLock(
-    () => isLeased() && lock.isHeld() && getFileIdentity(file) === initialIdentity,
-  );
-  hold = watchedHold;
+  const monitor = monitorLock(() => isLeased() && lock.isHeld() && getFileIdentity(file) === initialIdentity);
+  currentMonitor = monitor;
   return {
-    ...watchedHold,
+    ...monitor,
     store,
     [Symbol.dispose]() {
-      watchedHold[Symbol.dispose]();
+      monitor[Symbol.dispose]();
       store[Symbol.dispose]();
     },
   };
@@ -167,14 +165,14 @@ function openLeadership(
  */
 function killHooksOnLeaseLoss(
   lease: HeldLease,
-  lead: RunnerLeadership & Pick<LockMonitor, 'giveUp'>,
+  leadership: RunnerLeadership & Pick<LockMonitor, 'giveUp'>,
   telemetry: Telemetry,
 ): Disposable {
   const resources = new DisposableStack();
-  const kill = () => terminateOrphans(lead.store, 0, telemetry).catch(telemetry.leadershipFailed);
+  const kill = () => terminateOrphans(leadership.store, 0, telemetry).catch(telemetry.leadershipFailed);
   resources.use(
     addAbortListener(lease.lost, () => {
-      lead.giveUp();
+      leadership.giveUp();
       resources.adopt(setTimeout(kill, LEASE_LOST_GRACE_MS), clearTimeout);
     }),
   );

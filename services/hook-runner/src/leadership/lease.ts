@@ -117,7 +117,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
    * Finds out whether the lease was changed by another runner, or by one of our own writes whose acknowledgment was
    * lost.
    */
-  const explainRefusal = async (): Promise<never> => {
+  const handleRejectedWrite = async (): Promise<never> => {
     const observed = await readLease(bus);
     if (observed !== undefined && observed.seq > seq) {
       if (observed.term === claim.term) seq = observed.seq;
@@ -130,7 +130,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
   const renewIfDue = async () => {
     if (record === stored && performance.now() - renewedMs < RENEW_MS) return;
     if (!(await renewWith((payload) => bus.appendEntry(HOOK_LEASE_SUBJECT, payload, seq))))
-      await explainRefusal();
+      await handleRejectedWrite();
   };
   return {
     term: claim.term,
@@ -148,7 +148,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
       for (const entry of entries) {
         await renewIfDue();
         const entrySeq = await bus.appendFenced(entry, { subject: HOOK_LEASE_SUBJECT, seq });
-        if (entrySeq === undefined) await explainRefusal();
+        if (entrySeq === undefined) await handleRejectedWrite();
       }
     },
     [Symbol.dispose]() {

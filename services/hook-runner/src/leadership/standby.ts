@@ -86,36 +86,36 @@ function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
     // If there is no lease, the stream is new and its sequence numbers have restarted.
     if (observed === undefined) replica.reset();
     const { folder, hasLedAlone } = store.lineage.read();
-    const isOwn = !watch.isAlive() && (observed?.folder === folder || (hasLedAlone && !isStandby));
-    if (observed !== undefined && !isOwn && (await replica.advance(observed.has_policies))) {
+    const isOwnFolder = !watch.isAlive() && (observed?.folder === folder || (hasLedAlone && !isStandby));
+    if (observed !== undefined && !isOwnFolder && (await replica.advance(observed.has_policies))) {
       // Keep reading until a page comes back empty. Even a single lease renewal counts as a page.
       watch.endPoll(quietPolls);
       return 'more';
     }
     const canLead =
-      !isStandby || (observed !== undefined && (isOwn || observed.has_policies) && !watch.isOutdated());
+      !isStandby || (observed !== undefined && (isOwnFolder || observed.has_policies) && !watch.isOutdated());
     deps.onPoll(canLead);
     const isFree =
       observed === undefined ||
       observed.lock === lock ||
       observed.is_handed_over === true ||
-      (observed.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
+      (observed.is_released && !watch.isAlive() && (isOwnFolder || config.failover === undefined));
     const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LEASE_POLL_MS;
     if (!canLead || !(isFree || isExpired)) {
       watch.endPoll(0);
       readers.reset();
       return logLeader(observed?.host ?? 'unknown');
     }
-    const others = await readers.poll();
-    if (others === 'now') watch.recordReader();
-    if (others !== 'none') return logLeader('unknown');
+    const readerPresence = await readers.poll();
+    if (readerPresence === 'now') watch.recordReader();
+    if (readerPresence !== 'none') return logLeader('unknown');
     if (isFree || (quietPolls >= QUIET_POLLS && watch.silentMs() >= TAKEOVER_MS))
-      return await claim(deps, observed, isOwn ? undefined : replica);
+      return await tryClaimLease(deps, observed, isOwnFolder ? undefined : replica);
     return watch.endPoll(quietPolls + 1);
   };
 }
 
-async function claim(
+async function tryClaimLease(
   { config, bus, store, lock }: StandbyDeps,
   observed: ObservedLease | undefined,
   followed: HistoryReplica | undefined,

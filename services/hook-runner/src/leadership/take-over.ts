@@ -60,22 +60,22 @@ export async function sharePolicies({ config, store, telemetry }: Deps, claim: L
   const { shared } = store.generations;
   shared.restart();
   if (config.failover === undefined) return;
-  let tooLarge = 0;
-  let unreadable = 0;
+  let tooLargeCount = 0;
+  let unreadableCount = 0;
   await forEachConcurrently(await listMinionFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
     if (!shared.isEnabled()) return;
     const folders = getPolicyFolders(config.stateDir, minion.master, minion.id);
     const packed = await repairFolders(folders)
       .then(() => packPolicy(folders.current))
       .catch((error) => {
-        unreadable += 1;
+        unreadableCount += 1;
         telemetry.policiesNotRead(formatMinionName(minion), error);
         return undefined;
       });
-    if (packed !== undefined) tooLarge += shared.accept([{ minion, packed }], 'unsynced').length;
+    if (packed !== undefined) tooLargeCount += shared.accept([{ minion, packed }], 'unsynced').length;
   });
-  if (tooLarge > 0) telemetry.policiesNotShared(tooLarge);
-  if (tooLarge > 0 || unreadable > 0) return;
+  if (tooLargeCount > 0) telemetry.policiesNotShared(tooLargeCount);
+  if (tooLargeCount > 0 || unreadableCount > 0) return;
   await store.waitUntilCopied();
   if (shared.isEnabled()) claim.lease.amend({ has_policies: true });
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseDuration } from './timeouts.ts';
 
-const lengths: readonly (readonly [string, number])[] = [
+const durations: readonly (readonly [string, number])[] = [
   ['1500 micro', 1.5],
   ['1500micros', 1.5],
   ['7ms', 7],
@@ -28,7 +28,7 @@ const lengths: readonly (readonly [string, number])[] = [
   ['7hr', 25_200_000],
 ];
 
-for (const [text, ms] of lengths) {
+for (const [text, ms] of durations) {
   test(`${JSON.stringify(text)} is ${ms} ms`, () => assert.equal(parseDuration(text), ms));
 }
 

@@ -75,7 +75,7 @@ type Listing = { hooks: readonly Hook[]; ignored: readonly IgnoredFile[] };
  */
 export async function listHooks(folder: string, ignoredSuffixes: readonly string[]): Promise<Listing> {
   const names = (await readNames(folder)).sort(Buffer.compare);
-  const entries = await Promise.all(names.map((name) => classify(folder, name, ignoredSuffixes)));
+  const entries = await Promise.all(names.map((name) => classifyEntry(folder, name, ignoredSuffixes)));
   const hooks = entries.filter((entry): entry is Hook => 'file' in entry);
   return {
     hooks: [
@@ -98,7 +98,7 @@ async function readNames(folder: string): Promise<Buffer[]> {
   }
 }
 
-async function classify(
+async function classifyEntry(
   folder: string,
   bytes: Buffer,
   suffixes: readonly string[],
@@ -128,7 +128,7 @@ async function classify(
   return {
     name,
     file: path.join(folder, name),
-    declared: await readHead(rawPath, folder),
+    declared: await readDeclarations(rawPath, folder),
     unsafe:
       findPermissionProblem('the file', stats) ??
       findPermissionProblem('its folder', await stat(folder).catch(() => stats)),
@@ -154,7 +154,7 @@ function findPermissionProblem(label: string, { mode, uid }: Stats): string | un
 }
 
 /** A hook that is executable but not readable gets the default timeouts, and every event. */
-async function readHead(file: Buffer, folder: string): Promise<Hook['declared']> {
+async function readDeclarations(file: Buffer, folder: string): Promise<Hook['declared']> {
   try {
     await using handle = await open(file, 'r');
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);

@@ -87,13 +87,13 @@ export async function runHook(
     slow = true;
     listener.onSlow(command.timeouts.warnMs);
   };
-  const finish = (outcome: ExitOutcome, end?: ProcessExit): HookOutcome => {
+  const finish = (outcome: ExitOutcome, exit?: ProcessExit): HookOutcome => {
     const out = stdout.end();
     const err = stderr.end();
     return {
       ...outcome,
-      code: end?.code ?? undefined,
-      signal: end?.signal ?? undefined,
+      code: exit?.code ?? undefined,
+      signal: exit?.signal ?? undefined,
       durationMs: performance.now() - startedMs,
       slow,
       stdout: out.text,
@@ -101,17 +101,17 @@ export async function runHook(
       droppedBytes: out.droppedBytes + err.droppedBytes,
     };
   };
-  const child = await start(command, stdout, stderr);
+  const child = await spawnHook(command, stdout, stderr);
   if (child instanceof Error)
     return finish({ status: 'error', reason: await describeStartError(child, command.file) });
   await reportStart(child, command, listener);
-  const { end, outcome } = await supervise(child, command, onSlow, signal);
+  const { exit, outcome } = await supervise(child, command, onSlow, signal);
   await drain(child);
-  return finish(outcome, end);
+  return finish(outcome, exit);
 }
 
 /** @returns the running process, or the error that prevented it from starting */
-async function start(
+async function spawnHook(
   command: HookCommand,
   stdout: OutputCapture,
   stderr: OutputCapture,
@@ -175,7 +175,7 @@ async function supervise(
   command: HookCommand,
   onSlow: () => void,
   signal: AbortSignal | undefined,
-): Promise<{ outcome: ExitOutcome; end: ProcessExit | undefined }> {
+): Promise<{ outcome: ExitOutcome; exit: ProcessExit | undefined }> {
   const { timeouts, graceMs } = command;
   const exited = new Promise<ProcessExit>((resolve) => {
     child.once('exit', (code, sig) => resolve({ code, signal: sig }));
@@ -183,22 +183,22 @@ async function supervise(
   const warnTimer = setTimeout(onSlow, timeouts.warnMs);
   let killTimer: NodeJS.Timeout | undefined;
   let stop = () => {};
-  const ended = new Promise<ExitOutcome>((resolve) => {
-    const killed = `killed after ${timeouts.killMs} ms`;
-    killTimer = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
+  const interrupted = new Promise<ExitOutcome>((resolve) => {
+    const killReason = `killed after ${timeouts.killMs} ms`;
+    killTimer = setTimeout(() => resolve({ status: 'killed', reason: killReason }), timeouts.killMs);
     stop = () => resolve({ status: 'unknown', reason: 'terminated because hook-runner stopped' });
   });
   if (signal?.aborted) stop();
   signal?.addEventListener('abort', stop, { once: true });
-  const first = await Promise.race([exited, ended]);
+  const first = await Promise.race([exited, interrupted]);
   clearTimeout(warnTimer);
   clearTimeout(killTimer);
   signal?.removeEventListener('abort', stop);
-  if (!('status' in first)) return { outcome: classifyExit(first), end: first };
+  if (!('status' in first)) return { outcome: classifyExit(first), exit: first };
   await terminateProcessGroup(child.pid as number, graceMs);
-  const end = await raceTimeout(exited, GIVE_UP_MS);
-  if (end !== undefined) return { outcome: first, end };
-  return { outcome: { ...first, reason: `${first.reason}, and is still running` }, end };
+  const exit = await raceTimeout(exited, GIVE_UP_MS);
+  if (exit !== undefined) return { outcome: first, exit };
+  return { outcome: { ...first, reason: `${first.reason}, and is still running` }, exit };
 }
 
 /**

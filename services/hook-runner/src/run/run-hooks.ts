@@ -163,7 +163,7 @@ async function runOrReuseResult(
       : await withSpan(
           `hook ${name}`,
           {},
-          () => run(hook, env, options, listener, ledger, signal),
+          () => executeHook(hook, env, options, listener, ledger, signal),
           ({ status }) => (status === 'ok' || status === 'warning' ? undefined : status),
         );
   const result = { hook: name, ...outcome };
@@ -172,7 +172,7 @@ async function runOrReuseResult(
   return result;
 }
 
-async function run(
+async function executeHook(
   hook: Hook,
   env: Readonly<Record<string, string>>,
   options: RunOptions,

@@ -33,13 +33,13 @@ export function openDatabase(file: string): Database {
     const raw = new DatabaseSync(file, { timeout: 5000, enableForeignKeyConstraints: true });
     // An accepted policy may contain a value that is encrypted later, so overwrite freed pages.
     raw.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON');
-    const database = wrap(raw);
+    const database = wrapDatabase(raw);
     migrate(raw, database);
     return database;
   });
 }
 
-function wrap(raw: DatabaseSync): Database {
+function wrapDatabase(raw: DatabaseSync): Database {
   const statements = new Map<string, StatementSync>();
   const prepare = (sql: string): StatementSync => {
     const statement = statements.get(sql) ?? raw.prepare(sql);

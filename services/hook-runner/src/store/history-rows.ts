@@ -85,7 +85,7 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
       const rows = new Map<string, HistoryRow>();
       let count = 0;
       let bytes = 0;
-      let last = 0;
+      let lastRowId = 0;
       for (const { name, id, place } of changes) {
         if (bytes >= maxBytes) break;
         const key = `${name}.${id}`;
@@ -94,14 +94,14 @@ export function createHistoryRows(db: Database, write: FencedWrite) {
         if (!rows.delete(key)) bytes += row.payload.length;
         rows.set(key, row);
         count = count + 1;
-        last = place;
+        lastRowId = place;
       }
       if (count === 0) return false;
       await send([...rows.values()]);
       sentCount = sentCount + count;
-      sentRowId = last;
+      sentRowId = lastRowId;
       // If a power loss undoes this, the rows are simply sent again.
-      write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
+      write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', lastRowId), 'unsynced');
       // An empty table numbers its rows from 1 again.
       sentRowId = 0;
       return true;
@@ -166,7 +166,8 @@ const OLDEST_HISTORY_SQL = `
  * @returns the deleted rows
  */
 function pruneOldest(db: Database, write: FencedWrite, bytesToFree: number): HistoryRow[] {
-  const newest = db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
+  const newestRowId =
+    db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
   write(() => {
     let remainingBytes = bytesToFree;
     for (const { name, place, bytes } of db.all<{ name: string; place: number; bytes: number }>(
@@ -177,7 +178,7 @@ function pruneOldest(db: Database, write: FencedWrite, bytesToFree: number): His
       remainingBytes -= bytes;
     }
   });
-  const changes = db.all<ChangeRow>('SELECT * FROM uncopied WHERE rowid > ?', newest);
+  const changes = db.all<ChangeRow>('SELECT * FROM uncopied WHERE rowid > ?', newestRowId);
   return changes.map(({ name: table, id }) => ({ table, id, payload: TOMBSTONE_PAYLOAD }));
 }
 

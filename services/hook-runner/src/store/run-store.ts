@@ -33,7 +33,7 @@ export type RunRecord = RunIdentity & {
 export type HookResultSummary = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
   said: string;
 };
-type OutcomeRow = Omit<HookResultSummary, 'said' | 'slow'> & { slow: number | null } & Pick<
+type SummaryRow = Omit<HookResultSummary, 'said' | 'slow'> & { slow: number | null } & Pick<
     HookResult,
     'stdout' | 'stderr'
   >;
@@ -125,7 +125,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
   const healthyEvents = new Set<string>();
   const shared = createSharedPolicies(db, write, () => link);
-  const begin = ({ id, event, subject, eventId }: RunIdentity) =>
+  const insertRun = ({ id, event, subject, eventId }: RunIdentity) =>
     db.run(
       'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
       id,
@@ -134,8 +134,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       eventId ?? null,
       nowMs(),
     );
-  const put = (run: RunIdentity, hook: string, result: HookResult | undefined) => {
-    begin(run);
+  const saveResult = (run: RunIdentity, hook: string, result: HookResult | undefined) => {
+    insertRun(run);
     db.run(
       `INSERT INTO results (run, hook, position, result) VALUES (?1, ?2,
          (SELECT count(*) FROM results WHERE run = ?1), ?3)
@@ -149,7 +149,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     db.all<ResultRow>('SELECT hook, result FROM results WHERE run = ? ORDER BY position', id);
   const readSummaries = (id: string) =>
     db
-      .all<OutcomeRow>(
+      .all<SummaryRow>(
         `SELECT hook, result ->> '$.status' AS status, result ->> '$.reason' AS reason,
            result ->> '$.durationMs' AS durationMs, result ->> '$.slow' AS slow, substr(result ->> '$.stdout', -?2) AS stdout,
            substr(result ->> '$.stderr', -?2) AS stderr
@@ -185,19 +185,19 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     },
     waitUntilCopied: shared.waitUntilCopied,
     ledger(run) {
-      const before = new Map(readResults(run.id).map(({ hook, result }) => [hook, result]));
+      const previousResults = new Map(readResults(run.id).map(({ hook, result }) => [hook, result]));
       return {
         find(hook) {
-          const result = before.get(hook);
+          const result = previousResults.get(hook);
           if (result === undefined) return undefined;
           return result === null ? 'begun' : parseResult(result);
         },
         recordBegin(hook) {
-          write(() => put(run, hook, undefined));
+          write(() => saveResult(run, hook, undefined));
           // Only events can be redelivered, possibly to another host. Other runs never reuse an ID.
           if (link === undefined || !run.id.startsWith('event:')) return undefined;
           return link.flush().catch((error: unknown) => {
-            undoRecordBegin(db, run.id, hook, before.get(hook));
+            undoRecordBegin(db, run.id, hook, previousResults.get(hook));
             throw error;
           });
         },
@@ -206,13 +206,13 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           // No need to sync, because the process would not survive a power loss either.
           write(() => db.run(sql, pid, readProcessStartTime(pid) ?? null, run.id, hook), 'unsynced');
         },
-        recordResult: (result) => write(() => put(run, result.hook, result)),
+        recordResult: (result) => write(() => saveResult(run, result.hook, result)),
       };
     },
     end: (run, { status, notRun, fault }) =>
       write(() => {
         if (status === 'error') healthyEvents.delete(run.event);
-        begin(run);
+        insertRun(run);
         db.run(
           'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ? WHERE id = ?',
           nowMs(),

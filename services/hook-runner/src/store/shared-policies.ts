@@ -32,9 +32,9 @@ const ROW_OVERHEAD_BYTES = 200;
 export function createSharedPolicies(
   db: Database,
   write: FencedWrite,
-  link: () => HistoryCopyLink | undefined,
+  getLink: () => HistoryCopyLink | undefined,
 ) {
-  const isEnabled = () => link()?.policyBytes() !== undefined;
+  const isEnabled = () => getLink()?.policyBytes() !== undefined;
   const sumBytes = (where: string, ...params: string[]) =>
     db.get<{ n: number }>(
       `SELECT total(length(packed) + ${ROW_OVERHEAD_BYTES}) AS n FROM accepted ${where}`,
@@ -48,7 +48,7 @@ export function createSharedPolicies(
       used -
       sumBytes('WHERE minion = ?', name) +
       (packed === undefined ? 0 : packed.length + ROW_OVERHEAD_BYTES);
-    if (next > used && next > (link()?.policyBytes() ?? 0)) return undefined;
+    if (next > used && next > (getLink()?.policyBytes() ?? 0)) return undefined;
     if (packed === undefined) db.run('DELETE FROM accepted WHERE minion = ?', name);
     else {
       const sql =
@@ -63,7 +63,7 @@ export function createSharedPolicies(
   return {
     isEnabled,
     /** Resolves once all changes so far are stored in the stream. */
-    waitUntilCopied: async (): Promise<void> => await link()?.flush(),
+    waitUntilCopied: async (): Promise<void> => await getLink()?.flush(),
     /** @returns the minions whose policies must not be activated, because they do not fit into the stream */
     accept(policies: readonly AcceptedPolicy[], durability?: Durability): MinionName[] {
       const refused: MinionName[] = [];
@@ -76,7 +76,7 @@ export function createSharedPolicies(
         }
       }, durability);
       usedBytes = used;
-      return refused.length > 0 && link()?.giveUpFailover() ? [] : refused;
+      return refused.length > 0 && getLink()?.giveUpFailover() ? [] : refused;
     },
     /**
      * Discards all shared data. If there are standbys, it then shares the active digests that a generation has already

@@ -48,7 +48,7 @@ export async function prepareApply(
 ): Promise<ProposalTransition> {
   const { estate, config } = deps;
   const { content, change, outcome, needs, clock } = plan;
-  const unmet = needs.find((need) => !hasEnoughApprovals(need));
+  const unmet = needs.find((requirement) => !hasEnoughApprovals(requirement));
   if (unmet !== undefined) throw missingApprovalsError(unmet, proposal, plan.digest);
   const rotations = await requireRotations(deps, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
@@ -64,12 +64,12 @@ export async function prepareApply(
     await describeChanges(estate.store, outcome?.records ?? [], config.compatibility),
   );
   const applied = endProposal({ ...proposal, ...written }, 'applied', appliedBy);
-  const end = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
+  const proposalWrite = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
   const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
   const scopeGuards = (plan.facts?.unguarded ?? [])
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);
-  const ending = { ...end, mutations: [...end.mutations, sharedGuard, ...scopeGuards] };
+  const ending = { ...proposalWrite, mutations: [...proposalWrite.mutations, sharedGuard, ...scopeGuards] };
   const passes = needs.map(({ protection }) => toPass(protection));
   const actor = { ...caller.actor, ...change.actor };
   return {

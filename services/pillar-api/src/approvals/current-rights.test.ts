@@ -5,9 +5,9 @@ import { canAuthorStillWrite } from './current-rights.ts';
 
 test('a proposed secret is offered only while its author may write the pillar', async () => {
   const proposal = { author: { tokens: [{ id: 'token', sub: 'ada' }] }, createdAtMs: 0 };
-  const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'db' } as const;
+  const address = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'db' } as const;
   const canWriteWith = (token: object | undefined) =>
-    canAuthorStillWrite({ getToken: async () => token } as never, proposal as never, place);
+    canAuthorStillWrite({ getToken: async () => token } as never, proposal as never, address);
   const editor = { roles: ['editor'], scopedRoles: [] };
   assert.equal(await canWriteWith(editor), true);
   assert.equal(await canWriteWith({ ...editor, roles: ['viewer'] }), false);
@@ -20,11 +20,11 @@ test('a proposed secret is offered only while its author may write the pillar', 
 test('an author whose expired sign-in was cleaned up keeps their rights until they are revoked', async () => {
   const held = { roles: ['editor'], scopedRoles: [] };
   const author = { tokens: [{ id: 'swept', sub: 'ada', tick: 0 }], held, issuedAtMs: 1 };
-  const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'db' } as const;
+  const address = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'db' } as const;
   const canWriteWith = (...tokens: { id: string }[]) => {
     const getToken = async (id: string) => tokens.find((token) => token.id === id);
     const store = { getToken, listTokens: async () => [] };
-    return canAuthorStillWrite(store as never, { author, createdAtMs: 2 } as never, place);
+    return canAuthorStillWrite(store as never, { author, createdAtMs: 2 } as never, address);
   };
   assert.equal(await canWriteWith(), true);
   assert.equal(await canWriteWith(buildRevocationRecord({ sub: 'ada' }, 3, 60)), false);

@@ -74,11 +74,13 @@ export async function findApplierRefusal(
 export async function canAuthorStillWrite(
   store: Deps['store'],
   { author, createdAtMs }: Pick<Proposal, 'author' | 'createdAtMs'>,
-  place: PillarAddress,
+  address: PillarAddress,
 ): Promise<boolean> {
   const status = await createStatusReader(store)(author, createdAtMs);
   if (typeof status === 'string') return status === 'unknown';
-  return !(await findDenial(() => requirePermissionOn(computeRights(status, store), 'pillar:write', place)));
+  return !(await findDenial(() =>
+    requirePermissionOn(computeRights(status, store), 'pillar:write', address),
+  ));
 }
 
 /** Returns a function that finds the current roles of someone who used a credential at `sinceMs`. */

@@ -11,7 +11,7 @@ import {
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { type ComparedMinion, findReach } from '../effects/affected-minions.ts';
-import { type BeforeAfter, type PillarComparison as Compared, mapBeforeAfter } from '../effects/compare.ts';
+import { type BeforeAfter, mapBeforeAfter, type PillarComparison } from '../effects/compare.ts';
 import { getEffectRowKey } from '../effects/coverage.ts';
 import { findWholePillars, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
 import { type EstateDiff, readMinions } from '../effects/estate-diff.ts';
@@ -75,30 +75,33 @@ export async function previewFacts(
   );
   const changed = createLedger();
   const entering = createLedger();
-  const createWatch =
-    (ledger: Ledger, wants: (covering: BeforeAfter<readonly string[]>) => boolean): WatcherFactory =>
+  const createWatcherFactory =
+    (
+      ledger: Ledger,
+      matchesCoverage: (covering: BeforeAfter<readonly string[]>) => boolean,
+    ): WatcherFactory =>
     (estateChange) => {
       const listCovering = createProtectionLookup(protections, estateChange);
       const future = ledger === changed ? buildFutureMembers(estateChange) : [];
       return {
         ...secretIds,
         hypotheticalMembers: [...deleted.map((minion) => toDeletedMember(minion, estateChange)), ...future],
-        shouldWatch: (member) => wants(listCovering(member)),
+        shouldWatch: (member) => matchesCoverage(listCovering(member)),
         add: ledger.add,
       };
     };
 
-  const watch = createWatch(changed, (covering) => covering.flat().length > 0);
-  const unlisted = createMembershipNotes();
+  const watch = createWatcherFactory(changed, (covering) => covering.flat().length > 0);
+  const membershipNotes = createMembershipNotes();
   const watched: WatchedChange = {
     ...change,
-    watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: unlisted.add }),
+    watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: membershipNotes.add }),
   };
   const outcome = await estate.preview(watched);
   const { mutations, records } = withRuleMemberships(outcome);
   const unguarded: string[] = [];
   if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
-    const watchEntering = createWatch(entering, ([before, after]) =>
+    const watchEntering = createWatcherFactory(entering, ([before, after]) =>
       after.some((id) => !before.includes(id)),
     );
     const members = await findWholePillars(store, references, mutations, watchEntering);
@@ -130,7 +133,7 @@ export async function previewFacts(
     ));
   const facts = {
     hash: hash('sha256', changedResult.hash + enteringResult.hash + gainedLines.join('\n')),
-    notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...unlisted.result()],
+    notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...membershipNotes.result()],
     effects: display?.effects,
     newlyProtected: enteringResult.shown.affected > 0 ? enteringResult.shown : undefined,
     morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),
@@ -160,9 +163,9 @@ function createLedger() {
   const tally = createEffectsTally((path) => omitted.add(path));
   const minions: MinionRows[] = [];
   // Minions with the same layers share their outcomes.
-  const hashes = new WeakMap<Compared, string>();
+  const hashes = new WeakMap<PillarComparison, string>();
 
-  function hashComparison(comparison: Compared): string {
+  function hashComparison(comparison: PillarComparison): string {
     const cached = hashes.get(comparison);
     if (cached !== undefined) return cached;
     const keys = [...comparison.rows, ...comparison.broken].map(
@@ -178,8 +181,8 @@ function createLedger() {
   return {
     add(
       { minion, stored }: ComparedMinion,
-      shownOutcomes: readonly Compared[],
-      exactOutcomes: readonly Compared[],
+      shownOutcomes: readonly PillarComparison[],
+      exactOutcomes: readonly PillarComparison[],
     ): void {
       const joinedHashes = exactOutcomes.map(hashComparison).sort().join('');
       if (minion.id === '') return;

@@ -152,9 +152,9 @@ async function hashSource(
   for (const generatedPillar of allPillars.filter(
     (pillar) => !reachesMinions(pillar) && isGenerated(pillar),
   )) {
-    const replacedAt = await secretIds.findReplacement(generatedPillar);
-    if (replacedAt > 0) {
-      texts.push(stringifyOrdered([generatedPillar.name, replacedAt]));
+    const replacedTick = await secretIds.findReplacement(generatedPillar);
+    if (replacedTick > 0) {
+      texts.push(stringifyOrdered([generatedPillar.name, replacedTick]));
       names.push(generatedPillar.name);
     }
   }

@@ -239,7 +239,7 @@ async function compareRecord(store: Store, mutation: Mutation): Promise<Outdated
     return buildOutdatedReason(`the ${kind} ${id}`, current === undefined ? 'deleted' : 'changed', current);
   }
   if (kind !== 'minion' && kind !== 'collection' && kind !== 'master' && kind !== 'schema') return undefined;
-  return await compareStates(store, `${kind}s`, getMutatedMinionKey(mutation) ?? id, expect);
+  return await compareRecordStates(store, `${kind}s`, getMutatedMinionKey(mutation) ?? id, expect);
 }
 
 /** A new pillar needs its place to be free, and its collection or minion to exist. */
@@ -272,7 +272,7 @@ async function compareNewPillars(
       env.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : env.collectionId;
     const outdated = written.has(key)
       ? undefined
-      : await compareStates(store, `${env.kind}s`, key, undefined);
+      : await compareRecordStates(store, `${env.kind}s`, key, undefined);
     if (outdated !== undefined) return outdated;
   }
   return undefined;
@@ -291,7 +291,7 @@ async function findBarredKey(
     : { why: `its secrets are encrypted with the barred key version ${kid}` };
 }
 
-async function compareStates(
+async function compareRecordStates(
   store: Store,
   table: keyof RecordsWithHistory,
   key: string,

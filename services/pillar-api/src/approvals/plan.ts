@@ -10,7 +10,7 @@ import { getExistingPid, getNewValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeOutcome, ChangeRequest, EntryPoint, ProposalContent } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { findScopesOfAuthority } from '../generated-values/rotate-authority.ts';
+import { findScopesUsingAuthority } from '../generated-values/rotate-authority.ts';
 import { computePlanDigest } from '../git/report.ts';
 import type { Kms } from '../kms/kms.ts';
 import { toReviewedProtection } from './emergencies.ts';
@@ -166,7 +166,7 @@ async function withAuthorityScopes(
 ): Promise<ProposalContent> {
   const mutations = content.mutations.map(async (mutation) =>
     mutation.kind === 'authority.rotate'
-      ? { ...mutation, scopes: await findScopesOfAuthority(store, mutation.id) }
+      ? { ...mutation, scopes: await findScopesUsingAuthority(store, mutation.id) }
       : mutation,
   );
   return { ...content, mutations: await Promise.all(mutations) };

@@ -1,5 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, type EventType, type ProposalState, type ProposalView } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type EstateEventType,
+  type ProposalState,
+  type ProposalView,
+} from '@colonnade/contracts';
 import type { OutboxDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { BookkeepingMutation } from '../estate/estate.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
@@ -41,7 +46,7 @@ export function findGitOnlyRefusal({ isForGit }: Proposal): ColonnadeError | und
  */
 export function buildProposalWrite(
   { id, state, pids, tick, ...details }: Proposal,
-  event: { type: Extract<EventType, `proposal.${string}`>; by: string },
+  event: { type: Extract<EstateEventType, `proposal.${string}`>; by: string },
   content?: string,
 ): { mutations: BookkeepingMutation[]; events: OutboxDraft[] } {
   if (state === 'overridden' && tick > 0) details.writtenTick ??= tick;

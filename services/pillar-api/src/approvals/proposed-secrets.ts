@@ -34,7 +34,10 @@ export async function listProposedSecrets(
     // A deferred move has no ciphertext for its new place yet.
     if (!versions?.after.isSecret || getDeferredStep(mutation)?.step === 'move') continue;
     const { before, after } = versions;
-    if (!getDeferredStep(mutation) && (!hasChangedSecrets(before, after) || onlyRemoves(before, after)))
+    if (
+      !getDeferredStep(mutation) &&
+      (!hasChangedSecrets(before, after) || onlyRemovesSecrets(before, after))
+    )
       continue;
     const { pid, name, pillarenv } = after;
     secrets.push({
@@ -48,7 +51,7 @@ export async function listProposedSecrets(
   return secrets;
 }
 
-function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boolean {
+function onlyRemovesSecrets(before: PillarDraft | undefined, after: PillarDraft): boolean {
   const listFieldIds = (pillar: PillarDraft) => readOutline(pillar.value)?.sealed.map(({ id }) => id);
   const previousIds = before && listFieldIds(before);
   const proposedIds = listFieldIds(after);

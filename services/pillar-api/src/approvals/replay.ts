@@ -31,7 +31,7 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
-import { checkStoredSize } from '../secrets/outlines/plan.ts';
+import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 
 type StoredValue = Pick<PillarRecord, 'value' | 'isSecret'>;
 type OptionalValue = Value | undefined;
@@ -109,7 +109,7 @@ export async function toStoredValue(
     (stored) => hasOutline(stored) && getSealedIds(stored).symmetricDifference(requiredIds).size === 0,
   );
   const value = joinOutline(reusable ?? (await combineFields()), outline);
-  checkStoredSize(value);
+  checkStoredOutlineSize(value);
   return { value, isSecret: true };
 }
 

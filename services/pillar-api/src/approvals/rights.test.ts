@@ -19,7 +19,7 @@ import { assertReviewable } from './draft.ts';
 import type { Person } from './people.ts';
 import { computeApprovalRequirement, type PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
-import { findAcknowledgeable, findApprovalRefusal } from './rights.ts';
+import { findAcknowledgeableProtections, findApprovalRefusal } from './rights.ts';
 
 const PROD: ProtectionRecord = {
   id: 'prod',
@@ -77,7 +77,10 @@ test('the supplier of a secret can neither approve nor acknowledge the apply tha
     String(findApprovalRefusal(buildReviewer(lead), proposal, [PROD])),
     /you supplied one of its secrets/u,
   );
-  assert.match(String(findAcknowledgeable(buildReviewer(lead), proposal, [PROD])), /you supplied/u);
+  assert.match(
+    String(findAcknowledgeableProtections(buildReviewer(lead), proposal, [PROD])),
+    /you supplied/u,
+  );
   assert.equal(findApprovalRefusal(buildReviewer(deputy), proposal, [PROD]), undefined);
   assert.deepEqual(computeApprovalRequirement(PROD, proposal, 'd').approvedBy, ['deputy']);
 });
@@ -103,10 +106,10 @@ test('an approver with two tokens counts once', () => {
 });
 
 test('a token that is newer than the protection cannot acknowledge an emergency, even if its creator is unknown', () => {
-  const maker = { id: 'maker', sub: 'lead', tick: 20 };
-  const chains: Person['tokens'][] = [[maker], [{ id: 'made', sub: 'lead', tick: 21 }, maker]];
+  const creator = { id: 'maker', sub: 'lead', tick: 20 };
+  const chains: Person['tokens'][] = [[creator], [{ id: 'made', sub: 'lead', tick: 21 }, creator]];
   for (const tokens of chains) {
-    const refusal = findAcknowledgeable(
+    const refusal = findAcknowledgeableProtections(
       buildReviewer({ tokens }),
       buildProposal(buildOldTokenHolder('night')),
       [],
@@ -126,11 +129,11 @@ test('after seven days, a current approver can acknowledge an emergency, or anot
   const allowedAfter = (ageMs: number) => {
     const emergency = buildProposal(author, { createdAtMs: Date.now() - ageMs });
     return [
-      findAcknowledgeable(successor, emergency, currentProtections),
-      findAcknowledgeable(buildAdmin(buildOldTokenHolder('boss')), emergency, []),
-      findAcknowledgeable(buildAdmin(buildOldTokenHolder('boss')), emergency, currentProtections),
-      findAcknowledgeable(buildReviewer(author), emergency, currentProtections),
-      findAcknowledgeable(buildAdmin(author), emergency, []),
+      findAcknowledgeableProtections(successor, emergency, currentProtections),
+      findAcknowledgeableProtections(buildAdmin(buildOldTokenHolder('boss')), emergency, []),
+      findAcknowledgeableProtections(buildAdmin(buildOldTokenHolder('boss')), emergency, currentProtections),
+      findAcknowledgeableProtections(buildReviewer(author), emergency, currentProtections),
+      findAcknowledgeableProtections(buildAdmin(author), emergency, []),
     ].map(Array.isArray);
   };
   assert.deepEqual(allowedAfter(0), [false, false, false, false, false]);
@@ -207,7 +210,7 @@ test('an approver must be able to read the whole estate, and only an admin can a
   assert.deepEqual(
     [
       findApprovalRefusal(scoped, unheld, [PROD])?.message,
-      (findAcknowledgeable(lead, unheld, []) as Error).message,
+      (findAcknowledgeableProtections(lead, unheld, []) as Error).message,
     ],
     ['an approver must be able to read the whole estate', 'only an admin can do this'],
   );

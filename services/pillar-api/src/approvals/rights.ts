@@ -105,7 +105,7 @@ export function findCloseRefusal(
  * approver qualifies too, or another admin if the protection is gone. If no protection held the change, any admin can
  * acknowledge it.
  */
-export function findAcknowledgeable(
+export function findAcknowledgeableProtections(
   reviewer: Reviewer,
   proposal: Proposal,
   currentProtections: readonly ProtectionRecord[],

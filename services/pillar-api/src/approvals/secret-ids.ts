@@ -78,10 +78,10 @@ export function createSecretIds(
   };
 }
 
-function withIds(outline: Value, replacedAt: number, authorities: readonly Authority[]): Value {
-  const computeId = (...parts: Value[]) => hash('sha256', stringifyOrdered([replacedAt, ...parts]));
+function withIds(outline: Value, replacedTick: number, authorities: readonly Authority[]): Value {
+  const computeId = (...parts: Value[]) => hash('sha256', stringifyOrdered([replacedTick, ...parts]));
   return mapMarkers(outline, ({ tag, marker }) => {
-    if (tag === '!sealed' && replacedAt > 0)
+    if (tag === '!sealed' && replacedTick > 0)
       return createMarker(tag, computeId(getMarkerContent(marker)).slice(0, FIELD_ID_LENGTH));
     if (tag !== '!generate') return marker;
     const recipe = getRecipe(marker);

@@ -57,11 +57,13 @@ export async function readWrittenChanges(
   const canRead = await createPermissionFilter(principal, 'estate:read');
   const canReadAll = principal.access.estateWide.has('estate:read');
   const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
-  const past = createPastTargets(store, principal);
+  const pastTargets = createPastTargets(store, principal);
   for (const pid of trace.pids) {
     const versions = await readVersionsAround(store, pid, writtenTick);
     if (versions === undefined) continue;
-    const targets = await Promise.all(versions.map((version) => version && past.locateVersion(version)));
+    const targets = await Promise.all(
+      versions.map((version) => version && pastTargets.locateVersion(version)),
+    );
     if (targets.every((version) => version === undefined || canRead(version)))
       rows.push(...describePillar(...versions, compatibility));
   }

@@ -71,7 +71,7 @@ export type Principal = {
   /** All roles, scoped or not. Audit records show them as the user's groups. */
   roles: readonly Role[];
   /** The roles that apply to the whole estate. */
-  wholeRoles: readonly Role[];
+  estateWideRoles: readonly Role[];
   /** The permissions of all the caller's roles, including scoped ones. `requirePermissionOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
   access: Access;
@@ -211,7 +211,7 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
     tokenId: undefined,
     rateKey: `workload:${sub}`,
     roles: [],
-    wholeRoles: [],
+    estateWideRoles: [],
     access: { estateWide: permissions, scoped: [], checks: { count: 0 }, tree: store },
     withGrant: async () => {
       throw new ColonnadeError('forbidden', 'this needs an API token, not a workload identity', {
@@ -225,11 +225,11 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
 export function computeRights(
   heldRoles: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
   tree: Access['tree'],
-): Pick<Principal, 'roles' | 'wholeRoles' | 'permissions' | 'access'> {
+): Pick<Principal, 'roles' | 'estateWideRoles' | 'permissions' | 'access'> {
   const { roles, scopedRoles: scoped, inventoriesOf } = heldRoles;
   const rolePermissions = getRolePermissions([...roles, ...scoped.map(({ role }) => role)]);
   return {
-    wholeRoles: roles,
+    estateWideRoles: roles,
     roles: [...new Set([...roles, ...scoped.map(({ role }) => role)])],
     permissions: inventoriesOf === undefined ? rolePermissions : new Set(['inventory:send']),
     access: { estateWide: getRolePermissions(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },

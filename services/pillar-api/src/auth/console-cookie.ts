@@ -12,7 +12,7 @@ type Request = Pick<FastifyRequest, 'headers' | 'host' | 'method'>;
 export type ConsoleCookie = {
   token: string | undefined;
   /** Returns the Set-Cookie value that stores a token for `lifetimeS` seconds. A lifetime of 0 removes the cookie. */
-  write(token: string, lifetimeS: number): string;
+  format(token: string, lifetimeS: number): string;
 };
 
 /**
@@ -40,7 +40,7 @@ export function readConsoleCookie(
   const pairs = request.headers.cookie?.split(/;\s*/u) ?? [];
   return {
     token: pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1),
-    write: (token, lifetimeS) => `${name}=${token}; Max-Age=${lifetimeS}; ${attributes}`,
+    format: (token, lifetimeS) => `${name}=${token}; Max-Age=${lifetimeS}; ${attributes}`,
   };
 }
 

@@ -6,7 +6,7 @@ import type { Access, LocatedTarget } from './rights.ts';
 type Store = Pick<EstateStore, 'readStates' | 'listVersions'>;
 type CollectionState = RecordState<CollectionRecord>;
 
-const VERSIONS_AT_ONCE = 100;
+const VERSIONS_PAGE_SIZE = 100;
 
 /**
  * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists
@@ -68,12 +68,12 @@ async function readDepartures(store: Store, pid: string): Promise<number[]> {
   const ticks: number[] = [];
   let previous: VersionMetadata | undefined;
   for (;;) {
-    const page = await store.listVersions(pid, { after: previous?.tick, limit: VERSIONS_AT_ONCE });
+    const page = await store.listVersions(pid, { after: previous?.tick, limit: VERSIONS_PAGE_SIZE });
     for (const version of page) {
       const hasMoved = previous && (previous.tgtType !== version.tgtType || previous.tgtId !== version.tgtId);
       if (hasMoved || version.op === 'delete') ticks.push(version.tick);
       previous = version;
     }
-    if (page.length < VERSIONS_AT_ONCE) return ticks;
+    if (page.length < VERSIONS_PAGE_SIZE) return ticks;
   }
 }

@@ -43,9 +43,9 @@ export async function resolvePerson(
   store: Pick<EstateStore, 'getToken'>,
   principal: Principal,
 ): Promise<Person> {
-  const { sub, tokenId, bearer, wholeRoles, access } = principal;
+  const { sub, tokenId, bearer, estateWideRoles, access } = principal;
   if (tokenId === undefined) {
-    const held = { roles: [...wholeRoles], scopedRoles: [...access.scoped] };
+    const held = { roles: [...estateWideRoles], scopedRoles: [...access.scoped] };
     return { tokens: [{ id: '', sub, tick: 0 }], held, ...bearer };
   }
   const token = await store.getToken(tokenId);

@@ -2,11 +2,11 @@
 // started.
 import { ColonnadeError, type PeopleSettings, type SignInPending } from '@colonnade/contracts';
 import {
-  createNotConfiguredError,
   fetchOidcDiscovery,
   ISSUER_TIMEOUT_MS,
   type SignInProof,
   sanitizeIssuerText,
+  signInNotConfiguredError,
 } from '@colonnade/identity';
 import * as client from 'openid-client';
 
@@ -61,7 +61,7 @@ export function createRelyingParty(
     throw new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   };
   const requireDevice = () => {
-    if (!people.device) throw createNotConfiguredError('the device flow');
+    if (!people.device) throw signInNotConfiguredError('the device flow');
   };
   return {
     /** The challenge doubles as the nonce, which binds the ID token to the client that holds the verifier. */

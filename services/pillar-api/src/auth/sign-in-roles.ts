@@ -7,9 +7,9 @@ export function listSignInRoles(
 ): (RoleAssignment & { holder: string })[] {
   const groupRoles = [...(settings?.people?.roles ?? []), ...bearerRoles];
   return [
-    ...groupRoles.map((line) => ({ ...line, holder: `group ${line.group}` })),
+    ...groupRoles.map((assignment) => ({ ...assignment, holder: `group ${assignment.group}` })),
     ...(settings?.ci ?? []).flatMap(({ name, roles }) =>
-      roles.map((line) => ({ ...line, holder: `CI rule ${name}` })),
+      roles.map((assignment) => ({ ...assignment, holder: `CI rule ${name}` })),
     ),
   ];
 }

@@ -13,7 +13,7 @@ export type SignInSetup = {
   signInSettings: SignInSettings | undefined;
   checkSignIn: SignInCheck;
   /** Filled in by the checks behind `health`. */
-  issuerFailures: IssuerProblems;
+  issuerProblems: IssuerProblems;
   /** Undefined unless sign-in is configured for people. */
   relyingParty: RelyingParty | undefined;
 };
@@ -32,10 +32,10 @@ export function readSignInSetup(
   const settings = readSignInSettings(config.signInFile);
   const file = config.oidcClientSecretFile;
   const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
-  const issuerFailures: IssuerProblems = new Map();
-  const isFailing = () => issuerFailures.get(settings?.people?.issuer ?? '') !== undefined;
+  const issuerProblems: IssuerProblems = new Map();
+  const isFailing = () => issuerProblems.get(settings?.people?.issuer ?? '') !== undefined;
   return {
-    issuerFailures,
+    issuerProblems,
     signInSettings: settings,
     checkSignIn: createSignInCheck(settings),
     relyingParty:

@@ -105,7 +105,7 @@ export async function importEstate(
       },
     );
     const buildDryRunReport = () => reporter.report({ dry_run: true, clock: comparedClock.tick });
-    if (reporter.refused > 0) return buildDryRunReport();
+    if (reporter.refusedCount > 0) return buildDryRunReport();
     const bulk = { records, audited: [] };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
@@ -200,10 +200,10 @@ async function* planRecords(
         ...checks,
         replaceSecrets,
       };
-      for (const entry of group) yield { read: entry, planning };
+      for (const entry of group) yield { entry, planning };
     }
   }
-  for await (const { read: entry, planning } of readAll()) {
+  for await (const { entry, planning } of readAll()) {
     ({ line } = entry);
     try {
       const record = 'fault' in entry ? entry.fault : entry.record;
@@ -251,8 +251,8 @@ const IDLE_MS = 10 * 60_000;
  */
 export async function sweepImports(
   store: Pick<EstateStore, 'sweepImports'>,
-  events: Pick<Telemetry, 'importsSwept'>,
+  telemetry: Pick<Telemetry, 'importsSwept'>,
 ): Promise<void> {
   const swept = await store.sweepImports(IDLE_MS);
-  if (swept > 0) events.importsSwept({ swept });
+  if (swept > 0) telemetry.importsSwept({ swept });
 }

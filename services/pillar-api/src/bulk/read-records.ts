@@ -147,10 +147,10 @@ function* parseRecords<R>(
   format: BulkFormat,
   schema: z.ZodType<R>,
 ): Generator<RecordReadResult<R>> {
-  let typed: ParsedInput;
+  let parsed: ParsedInput;
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
-    typed = parseUserInput(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
+    parsed = parseUserInput(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const reason = error.message.replace(/ \(line \d+, column \d+\)$/u, '');
@@ -161,7 +161,7 @@ function* parseRecords<R>(
     };
     return;
   }
-  const tree = typed.value;
+  const tree = parsed.value;
   // Comments before the first `---` form an empty YAML document.
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
@@ -173,10 +173,10 @@ function* parseRecords<R>(
     );
   const getField = ({ path }: YamlOmission | Respelling) => path?.[isList ? 1 : 0];
   const respelled = groupByRecord(
-    typed.respellings.filter((respelling) => getField(respelling) !== 'is_secret'),
+    parsed.respellings.filter((respelling) => getField(respelling) !== 'is_secret'),
   );
   const omitted = groupByRecord(
-    typed.omissions?.filter(
+    parsed.omissions?.filter(
       (omission) => getField(omission) === 'value' || getField(omission) === 'outline',
     ) ?? [],
   );

@@ -3,9 +3,9 @@ import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { getNewValue } from '../effects/simulate-mutations.ts';
 import type { Kms } from '../kms/kms.ts';
-import { checkStoredSize } from '../secrets/outlines/plan.ts';
+import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
-import { toInvalidValueError } from '../secrets/seal.ts';
+import { toInvalidCiphertextError } from '../secrets/seal.ts';
 import { withLineNumber } from './plan.ts';
 import type { ImportStep, PlannedRecord } from './planned-record.ts';
 
@@ -62,7 +62,7 @@ async function sealOutline(kms: Kms, { line, planned }: ImportStep, call: CallCo
       await kms.changeFields([{ context, keep, set: [], generate: [] }], call);
     }
     const value = joinOutline(enc, { value: outline, hidden, generated });
-    checkStoredSize(value);
+    checkStoredOutlineSize(value);
     setValue(planned, value);
   } catch (error) {
     throw withLineNumber(line, error);
@@ -80,7 +80,7 @@ async function verify(
   try {
     await kms.verify(principal, context, getChangeValue(change), call);
   } catch (error) {
-    throw withLineNumber(line, toInvalidValueError(error));
+    throw withLineNumber(line, toInvalidCiphertextError(error));
   }
 }
 

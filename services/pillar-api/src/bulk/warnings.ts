@@ -84,9 +84,9 @@ export async function findTypeChanges(
   const replaced = steps.flatMap(({ line, planned: { replaces } }) =>
     replaces === undefined ? [] : [{ line, ...replaces }],
   );
-  const before = await fetchSecretTypes(kms, replaced, call);
+  const oldTypes = await fetchSecretTypes(kms, replaced, call);
   return replaced.flatMap(({ line, newType }, i) => {
-    const oldType = before[i];
+    const oldType = oldTypes[i];
     if (oldType === undefined || oldType === newType) return [];
     return [
       {

@@ -41,11 +41,11 @@ export function registerCookieRoutes(
         : { token: extractToken(request.headers), record: principal.signIn };
     return reply
       .code(204)
-      .header('set-cookie', cookie.write(token, getRemainingSeconds(record)))
+      .header('set-cookie', cookie.format(token, getRemainingSeconds(record)))
       .send();
   });
   app.delete(PATH, anonymousRoute, (request, reply) =>
-    reply.code(204).header('set-cookie', requireCookie(request).write('', 0)).send(),
+    reply.code(204).header('set-cookie', requireCookie(request).format('', 0)).send(),
   );
 }
 

@@ -637,8 +637,11 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
     await validate({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }),
     ["x:'80' | collection db | b,c"],
   );
-  const licence = putSchema('base', 'licence', { type: 'object', required: ['key'] }, true);
-  assert.deepEqual(await estate.listViolations(licence, { kind: 'pillar.create', record: wholeSecret }), []);
+  const licenseSchema = putSchema('base', 'licence', { type: 'object', required: ['key'] }, true);
+  assert.deepEqual(
+    await estate.listViolations(licenseSchema, { kind: 'pillar.create', record: wholeSecret }),
+    [],
+  );
 });
 
 test('a schema rejects a forced write, but not an automatic one', async () => {

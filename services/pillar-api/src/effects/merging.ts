@@ -54,7 +54,7 @@ export function createMerger(
   const start = (
     scopes: readonly ScopePillars[],
     grains: ValueObject = NO_GRAINS,
-    supposesGrains = grains === NO_GRAINS,
+    assumeGrains = grains === NO_GRAINS,
   ): PillarMerge => {
     const keys = new Map<string, LayeredKey | undefined>();
     const find = (name: string) => {
@@ -64,7 +64,7 @@ export function createMerger(
     const resolver = createOutlineResolver(find, {
       facts: FACT_PLACEHOLDERS,
       grains,
-      assumeGrains: supposesGrains,
+      assumeGrains,
       assumeGenerated: true,
       showStops: true,
       maxProblems: MAX_PROBLEMS,

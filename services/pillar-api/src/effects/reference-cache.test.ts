@@ -26,8 +26,8 @@ test('a caller sees its own write, even if an earlier read is still under way', 
     { $enc: { kid: 'k', ct_b64: 'x' } },
     { value: { '!ref': 'target' }, hidden: false },
   );
-  const place = { tgtType: 'root', tgtId: 'root', name: 'source', pillarenv: 'base' } as const;
-  const record = { pid: 'source', ...place, value, isSecret: true };
+  const address = { tgtType: 'root', tgtId: 'root', name: 'source', pillarenv: 'base' } as const;
+  const record = { pid: 'source', ...address, value, isSecret: true };
   await store.write({ by: 'ann', atMs: 0, events: [], mutations: [{ kind: 'pillar.create', record }] });
   const later = references();
   canRespond.resolve();

@@ -7,7 +7,7 @@ const LEASE_NAME = 'last-date';
  * Keeps the date as the holder of a lease that expires at once. That doesn't advance the estate's clock, and needs no
  * new right in MongoDB. If two processes write at the same moment, either line will do.
  */
-export function createStoreDateMemory(
+export function createEstateDateStore(
   store: Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>,
 ): DateStore {
   const read = async (): Promise<string | undefined> => (await store.getLease(LEASE_NAME))?.holder;

@@ -1,5 +1,5 @@
 // Events for changes to the estate. They never contain values: a subscriber fetches those with its own permissions.
-import type { EventData, EventType, InventoryFacts } from '@colonnade/contracts';
+import type { EstateEventType, EventData, InventoryFacts } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   MasterRecord,
@@ -13,12 +13,12 @@ import type {
 import { fromPlain } from '@colonnade/value';
 import { toServeField } from './view-fields.ts';
 
-type EventTypeFor<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
+type EventTypeFor<Kind extends string> = Extract<EstateEventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
 type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;
 
 /** Builds an outbox event whose data is type-checked against the event's schema. */
-export function buildEstateEvent<Type extends EventType>(
+export function buildEstateEvent<Type extends EstateEventType>(
   type: Type,
   subject: string,
   data: EventData<Type>,

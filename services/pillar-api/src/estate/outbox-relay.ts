@@ -7,7 +7,7 @@ import {
   encode,
   eventMsgId,
   eventSubject,
-  isEventType,
+  isEstateEventType,
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
@@ -121,10 +121,10 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
 }
 
 /** The relay keeps its lease between rounds, and renews it only while there are events. An idle relay writes nothing. */
-function createLeadership({ lease: terms, telemetry }: RelayOptions) {
-  const lease = createLease(terms);
+function createLeadership({ lease: leaseOptions, telemetry }: RelayOptions) {
+  const lease = createLease(leaseOptions);
   // A publish may use its whole budget, and must still finish before the lease expires.
-  const marginMs = Math.min(terms.ttlMs / 2, PUBLISH_BUDGET_MS);
+  const marginMs = Math.min(leaseOptions.ttlMs / 2, PUBLISH_BUDGET_MS);
   let currentLease: Lease | undefined;
   let retryAtMs = 0;
   return {
@@ -134,12 +134,16 @@ function createLeadership({ lease: terms, telemetry }: RelayOptions) {
      */
     async acquire(): Promise<Lease | undefined> {
       const nowMs = performance.now();
-      if (currentLease === undefined ? nowMs < retryAtMs : lease.remainingMs() > marginMs + terms.ttlMs / 4)
+      if (
+        currentLease === undefined
+          ? nowMs < retryAtMs
+          : lease.remainingMs() > marginMs + leaseOptions.ttlMs / 4
+      )
         return currentLease;
-      const before = currentLease?.fence;
+      const previousFence = currentLease?.fence;
       currentLease = await lease.acquire();
-      retryAtMs = nowMs + Math.min(LEASE_RETRY_MS, terms.ttlMs / 4);
-      if (currentLease?.fence !== before) telemetry.relayLeaseChanged({ fence: currentLease?.fence });
+      retryAtMs = nowMs + Math.min(LEASE_RETRY_MS, leaseOptions.ttlMs / 4);
+      if (currentLease?.fence !== previousFence) telemetry.relayLeaseChanged({ fence: currentLease?.fence });
       return currentLease;
     },
     hasTimeToPublish: (): boolean => lease.remainingMs() > marginMs,
@@ -169,7 +173,7 @@ async function publishAtomically(
   rows: readonly ReturnType<typeof splitTrace>[],
   incarnation: string,
 ): Promise<boolean> {
-  if (!bus.isConnected() || !rows.every(({ row }) => isEventType(row.type))) return false;
+  if (!bus.isConnected() || !rows.every(({ row }) => isEstateEventType(row.type))) return false;
   const messages = rows.map(({ row, trace }) => ({
     ...toMessage(row, incarnation),
     ...(trace && { headers: trace }),
@@ -193,7 +197,7 @@ async function publishRow(options: RelayOptions, row: OutboxRow, incarnation: st
 
 /** Builds the CloudEvent for an outbox row. The result is byte-for-byte the same every time. */
 function toMessage(row: OutboxRow, incarnation: string): DurableMessage {
-  if (!isEventType(row.type))
+  if (!isEstateEventType(row.type))
     throw new ColonnadeError('internal', 'the outbox holds an event of an unknown type');
   const event: CloudEvent = {
     specversion: '1.0',

@@ -1,6 +1,6 @@
 import type { Auditor } from '@colonnade/audit';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { EstateStore, Retention } from '@colonnade/estate-store';
+import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { holdLease, type JobLeaseOptions } from '@colonnade/service-kit/jobs';
@@ -102,7 +102,7 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
 function computeRetention(
   { keepVersions: keep, keepDays }: RetentionSettings,
   dateGuard: DateGuard,
-): Retention {
+): RetentionPolicy {
   // While the date is in doubt, no version counts as old.
   const nowMs = dateGuard.trustedNowMs() ?? 0;
   return { keep, beforeMs: keepDays === undefined ? undefined : Math.max(0, nowMs - keepDays * DAY_MS) };

@@ -13,7 +13,7 @@ import { findUnknownKeyword } from '../schemas/keywords.ts';
 
 /** @throws ColonnadeError `unprocessable` for a misspelled keyword, which would silently check nothing */
 export function draftSchema(
-  place: SchemaTarget,
+  target: SchemaTarget,
   { required = false, schema = true }: SchemaRequirements,
 ): SchemaDraft {
   const unknownKeyword = findUnknownKeyword(schema);
@@ -23,8 +23,8 @@ export function draftSchema(
       field: 'schema',
     });
   }
-  const { collectionId, name } = place;
-  const id = formatSchemaId(place);
+  const { collectionId, name } = target;
+  const id = formatSchemaId(target);
   const document = stringifyOrdered(schema);
   return requireAllFields('schema.put', { id, collectionId, name, isRequired: required, document });
 }

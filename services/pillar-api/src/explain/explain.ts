@@ -52,7 +52,7 @@ export async function explainNow(
   resolveChanges: ResolveChanges,
 ): Promise<ExplainResponse> {
   const { store } = deps;
-  const changes = await resolveChanges((...place) => store.findPillar(...place));
+  const changes = await resolveChanges((...address) => store.findPillar(...address));
   const explanation = await fetchExplanation(deps, { ...request, ...withoutValues(changes) });
   const keys = explanation.keys.map((key) => toDisplayKey(key, key.value, changes, request));
   return await withMerges(deps, { ...explanation, keys }, changes, request);
@@ -70,7 +70,7 @@ export async function explainPast(
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<ExplainResponse> {
   const placement = await readPastPlacement(deps.store, currentRequest, at);
-  const { asked: request, scopes, gap } = await findScopes(deps, currentRequest, placement.former);
+  const { request, scopes, gap } = await findScopes(deps, currentRequest, placement.memberships);
   const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
   const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
   const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
@@ -112,11 +112,11 @@ async function findScopes(
   deps: Deps,
   currentRequest: ExplainRequest,
   former: ExplainRequest['former'],
-): Promise<{ asked: ExplainRequest; scopes: readonly string[]; gap?: string }> {
+): Promise<{ request: ExplainRequest; scopes: readonly string[]; gap?: string }> {
   const request = former === undefined ? currentRequest : { ...currentRequest, former };
   try {
     return {
-      asked: request,
+      request,
       scopes: (await fetchExplanation(deps, { ...request, omit_values: true })).scopes,
     };
   } catch (error) {

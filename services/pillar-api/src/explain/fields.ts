@@ -32,13 +32,13 @@ import {
 } from '@colonnade/value/outline';
 
 type FindKey = (name: string) => LayeredKey | undefined;
-type Target = NonNullable<ExplainedField['refers_to']>[number];
-type TargetLookup = { find: FindKey; describe: (reference: PillarReference) => Target };
+type ReferenceTarget = NonNullable<ExplainedField['refers_to']>[number];
+type TargetLookup = { find: FindKey; describe: (reference: PillarReference) => ReferenceTarget };
 
 /** Looks up the targets of one minion's references, tracing each target only once. */
 export function createTargetLookup(find: FindKey): TargetLookup {
-  const cache = new Map<string, Target>();
-  const describe = (reference: PillarReference): Target => {
+  const cache = new Map<string, ReferenceTarget>();
+  const describe = (reference: PillarReference): ReferenceTarget => {
     const path = formatReference(reference.name, reference.keys);
     const target = cache.get(path) ?? { name: reference.name, path, from: findOrigins(reference, find) };
     cache.set(path, target);

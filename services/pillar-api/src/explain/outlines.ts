@@ -51,21 +51,21 @@ export async function explainOutlines(
   const grains = getInventoryGrains(
     usesGrains ? await store.getInventory(explanation.master, explanation.minion_id) : undefined,
   );
-  const resolveAll = (supposesGenerated: boolean) => {
+  const resolveAll = (assumeGenerated: boolean) => {
     const facts = buildMinionFacts(explanation.master, explanation.minion_id);
     const { resolve, problems } = createOutlineResolver(find, {
       facts,
       grains,
-      assumeGenerated: supposesGenerated,
+      assumeGenerated,
       maxProblems: MAX_PROBLEMS,
     });
     return {
       resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])),
-      faults: problems,
+      problems,
     };
   };
   let resolved = resolveAll(false);
-  if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
+  if (resolved.problems.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
 
   const targets = createTargetLookup(find);
   let remainingBytes: number = LIMITS.natsPayloadBytes;
@@ -77,7 +77,7 @@ export async function explainOutlines(
     if (resolution === undefined) return [{ ...key, hidden: isHiddenKey(layeredKey) }];
     remainingBytes -= toCanonicalBytes(resolution.value).length;
     if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the resolved values');
-    const problems = resolved.faults.filter(({ name }) => name === key.name);
+    const problems = resolved.problems.filter(({ name }) => name === key.name);
     const fields = describeFields(layeredKey, resolution, problems, targets);
     if (!isStopName(key.name)) return [{ ...key, hidden: isHiddenKey(layeredKey), fields }];
     // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
@@ -97,10 +97,10 @@ async function readLayers(
   const readRecord = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
     const change = origin.change === undefined ? undefined : changes[origin.change];
     if (change !== undefined) {
-      const place = { tgtType: origin.tgt_type, tgtId: origin.tgt_id, pillarenv: origin.pillarenv, name };
+      const address = { tgtType: origin.tgt_type, tgtId: origin.tgt_id, pillarenv: origin.pillarenv, name };
       return {
         ...UNSAVED,
-        ...place,
+        ...address,
         isSecret: change.is_secret,
         value: change.outline ?? change.value ?? null,
       };

@@ -12,7 +12,7 @@ type PickedState = { label: string; state: RecordState<{ tick: number }> };
 
 type PastPlacement = {
   /** Undefined if nothing has changed since then, or if the minion did not exist. */
-  former: PastMemberships | undefined;
+  memberships: PastMemberships | undefined;
   /** The next change to each record. When a time is converted to a tick, the result precedes all of these. */
   nextChanges: Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
   /** Returns one sentence for each record that is unknown at this tick. */
@@ -58,7 +58,7 @@ export async function readPastPlacement(
 
   const key = `${query.master}/${query.minion_id}`;
   const minion = pick(`minion ${key}`, await store.readStates('minions', key));
-  if (minion === undefined) return { former: undefined, nextChanges: [], listGaps: () => [] };
+  if (minion === undefined) return { memberships: undefined, nextChanges: [], listGaps: () => [] };
   for (const id of query.collections ?? minion.collections) await addWithAncestors(id);
   const master =
     query.pillarenv === AUTO_ENV
@@ -67,7 +67,7 @@ export async function readPastPlacement(
   const nextChanges = picked.flatMap(({ state: { end } }) =>
     end ? [{ tick: end.tick, updatedAtMs: end.atMs }] : [],
   );
-  const former: PastMemberships = {
+  const memberships: PastMemberships = {
     collections: minion.collections.filter((id) => tree.get(id) !== undefined),
     ...(minion.byRule && { by_rule: [...minion.byRule] }),
     tree: [...tree.values()]
@@ -76,7 +76,7 @@ export async function readPastPlacement(
     ...(master && { envs: [...master.envs] }),
   };
   return {
-    former: nextChanges.length + missingNotes.length === 0 ? undefined : former,
+    memberships: nextChanges.length + missingNotes.length === 0 ? undefined : memberships,
     nextChanges,
     listGaps: (tick) => [
       ...picked.filter(({ state }) => state.record.tick > tick).map(describeGap),

@@ -39,7 +39,7 @@ export async function openPastView(
     requestedMoment.timeMs === undefined
       ? []
       : await findNextChanges(store, pillarenvs, requestedMoment.timeMs);
-  const history = { marks: [...nextChanges, ...otherChanges], now: clock.tick, nowMs };
+  const history = { marks: [...nextChanges, ...otherChanges], currentTick: clock.tick, nowMs };
   const tick = resolveTick(requestedMoment, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
   const loadedScopes = new Map<string, LoadedScope>();
   const load = async (scopes: readonly string[], moment: typeof requestedMoment) => {

@@ -27,7 +27,7 @@ type Lookup = Parameters<typeof resolveTarget>[0];
 
 /** Finds a pillar by target and name, as of the moment being explained. */
 export type FindPillar = (
-  ...place: Parameters<EstateStore['findPillar']>
+  ...address: Parameters<EstateStore['findPillar']>
 ) => Promise<{ isSecret: boolean; value?: Value } | undefined>;
 
 /** Secret values are omitted. `outline` has its stored form, minus the secrets. */
@@ -94,17 +94,17 @@ async function resolveChange(
   const target = await resolveTarget(store, change, user);
   const stored = await find(target.tgtType, target.tgtId, name, target.pillarenv);
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
-  const place = { op, tgt_type, tgt_id, pillarenv, name };
+  const baseChange = { op, tgt_type, tgt_id, pillarenv, name };
   if (op === 'delete') {
     if (stored === undefined) throw createFieldError('name', 'there is no such pillar to delete');
     if (value !== undefined) throw createFieldError('value', 'must be left out for a deletion');
-    return { ...place, is_secret: stored.isSecret, value: undefined };
+    return { ...baseChange, is_secret: stored.isSecret, value: undefined };
   }
   if (change.outline !== undefined || change.hidden === true) {
-    const sent = change.outline === undefined ? valueToOutline(value ?? null) : change.outline;
+    const sentOutline = change.outline === undefined ? valueToOutline(value ?? null) : change.outline;
     const hidden = change.hidden ?? readOutline(stored?.value ?? null)?.hidden ?? false;
-    assertValidOutline(sent);
-    const plain = hidden ? undefined : outlineToValue(sent);
+    assertValidOutline(sentOutline);
+    const plain = hidden ? undefined : outlineToValue(sentOutline);
     if (plain !== undefined)
       return resolveChange(
         store,
@@ -113,20 +113,20 @@ async function resolveChange(
         user,
       );
     assertOutlineAllowed({ ...target, name });
-    const outline = joinOutline({ [ENC_MARKER]: null }, { value: withoutSecrets(sent), hidden });
-    return { ...place, is_secret: true, value: undefined, outline };
+    const outline = joinOutline({ [ENC_MARKER]: null }, { value: withoutSecrets(sentOutline), hidden });
+    return { ...baseChange, is_secret: true, value: undefined, outline };
   }
   const isSecret = change.is_secret ?? stored?.isSecret ?? false;
   checkMergeOptions({ name, value: value ?? null, isSecret });
-  if (isSecret) return { ...place, is_secret: true, value: undefined };
+  if (isSecret) return { ...baseChange, is_secret: true, value: undefined };
   if (value === undefined) throw createFieldError('value', 'is missing');
   checkPlainValue(value);
-  return { ...place, is_secret: false, value };
+  return { ...baseChange, is_secret: false, value };
 }
 
 /** Strips secret fields, along with any state that the client sent for generated values. */
-function withoutSecrets(sent: Value): Value {
-  return mapMarkers(stripGeneratedState(sent), (located) => {
+function withoutSecrets(outline: Value): Value {
+  return mapMarkers(stripGeneratedState(outline), (located) => {
     if (located.tag === '!generate') readRecipe(located);
     return located.tag === '!secret' ? createMarker(located.tag, null) : located.marker;
   });

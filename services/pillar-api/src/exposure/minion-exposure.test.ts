@@ -9,8 +9,8 @@ import { findMinionExposure } from './minion-exposure.ts';
 
 const WHOLE_SECRET = { $enc: { kid: 'k', ct_b64: 'x' } };
 const SEALED = { '!sealed': 'a'.repeat(12) };
-const outline = (value: Value, hidden: boolean) => joinOutline(WHOLE_SECRET, { value, hidden });
-const buildLocation = (name: string, pillarenv: string) =>
+const buildOutline = (value: Value, hidden: boolean) => joinOutline(WHOLE_SECRET, { value, hidden });
+const buildAddress = (name: string, pillarenv: string) =>
   ({ tgtType: 'root', tgtId: 'root', name, pillarenv }) as const;
 const WEB = { master: 'm', id: 'web' };
 const REGISTER: Mutation[] = [
@@ -29,7 +29,7 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   const write = async (mutation: Mutation) =>
     (await store.write({ by: 'ann', atMs: 0, events: [], mutations: [mutation] })).clock.tick;
   const create = (pid: string, value: Value, env = 'base') =>
-    write({ kind: 'pillar.create', record: { pid, ...buildLocation(pid, env), value, isSecret: true } });
+    write({ kind: 'pillar.create', record: { pid, ...buildAddress(pid, env), value, isSecret: true } });
   const update = (pid: string, value: Value) =>
     write({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: true });
   const remove = (pid: string) => write({ kind: 'pillar.delete', pid, expectTick: undefined });
@@ -40,29 +40,29 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
     kind: 'pillar.move',
     pid: 'moved',
     expectTick,
-    place: buildLocation('moved', 'other'),
+    place: buildAddress('moved', 'other'),
     value: WHOLE_SECRET,
   });
-  await create('hid', outline(SEALED, true));
-  await update('hid', outline(SEALED, false));
-  await update('hid', outline(SEALED, true));
-  await create('target', outline(SEALED, true));
-  await create('source', outline({ '!ref': 'nothing' }, false));
-  await update('source', outline({ '!secret-ref': 'target' }, false));
+  await create('hid', buildOutline(SEALED, true));
+  await update('hid', buildOutline(SEALED, false));
+  await update('hid', buildOutline(SEALED, true));
+  await create('target', buildOutline(SEALED, true));
+  await create('source', buildOutline({ '!ref': 'nothing' }, false));
+  await update('source', buildOutline({ '!secret-ref': 'target' }, false));
   await remove('source');
   await create('stays', WHOLE_SECRET);
   await update('stays', WHOLE_SECRET);
-  await create('unused', outline(SEALED, true));
-  await update('unused', outline({ key: SEALED }, true));
+  await create('unused', buildOutline(SEALED, true));
+  await update('unused', buildOutline({ key: SEALED }, true));
   await create('foreign', WHOLE_SECRET, 'other');
   await create('deleted', WHOLE_SECRET);
   await remove('deleted');
-  const left = { '!sealed': 'b'.repeat(12) };
-  const other = { '!sealed': 'c'.repeat(12) };
-  await create('emptied', outline({ key: { '!sealed': 'd'.repeat(12) } }, false));
-  await update('emptied', outline({ key: left }, false));
+  const removedField = { '!sealed': 'b'.repeat(12) };
+  const otherField = { '!sealed': 'c'.repeat(12) };
+  await create('emptied', buildOutline({ key: { '!sealed': 'd'.repeat(12) } }, false));
+  await update('emptied', buildOutline({ key: removedField }, false));
   await remove('emptied');
-  await create('receiver', outline({ key: left, other }, false), 'other');
+  await create('receiver', buildOutline({ key: removedField, other: otherField }, false), 'other');
 
   const deps = { store, bus, call: startCall(60_000) };
   const { findings, limits } = await findMinionExposure(deps, { master: 'm', id: 'web', collections: [] });

@@ -72,23 +72,23 @@ export async function findMinionExposure(
     const hint = 'if it was deleted before history was recorded, specify its former collections';
     throw new ColonnadeError('not_found', `there is no such minion, and no history of one: ${hint}`);
   }
-  const tree = createAncestorCollector(store);
+  const ancestors = createAncestorCollector(store);
   const envs: ReachedScopes = new Map();
   for (const { master, id, states } of histories) {
     const masterStates = await store.readStates('masters', master);
     for (const { record, span } of findOverlappingStates(states)) {
-      for (const collection of record.collections) await tree.addWithAncestors(collection, span);
+      for (const collection of record.collections) await ancestors.addWithAncestors(collection, span);
       for (const masterState of findOverlappingStates(masterStates, span))
         for (const env of masterState.record.envs) markReached(envs, env, masterState.span);
     }
     envs.set(minionEnv(id, master), isRegistered(states));
   }
   for (const collection of query.collections) {
-    if ((await tree.readStates(collection)).length === 0)
+    if ((await ancestors.readStates(collection)).length === 0)
       throw new ColonnadeError('unprocessable', `collections: there is no collection ${collection}`, {
         field: 'collections',
       });
-    await tree.addWithAncestors(collection, ALL_PAST_TICKS);
+    await ancestors.addWithAncestors(collection, ALL_PAST_TICKS);
   }
   if (isUnknown) for (const env of masters.flatMap(({ record }) => record.envs)) envs.set(env, false);
   const exists = histories.some(({ states }) => isRegistered(states));
@@ -100,21 +100,21 @@ export async function findMinionExposure(
     const isNamed = task.minions.some((target) =>
       histories.some((history) => formatMinionKey(history) === formatMinionKey(target)),
     );
-    if (isNamed || task.collections.some((collection) => tree.reached.has(collection)))
+    if (isNamed || task.collections.some((collection) => ancestors.reached.has(collection)))
       tasks.set(task.id, exists && task.endedAtMs === undefined);
   }
   for (const name of requested.envs) {
     const env = parseEnv(name);
     if (env.kind === 'task') markReached(tasks, env.taskId, ALL_PAST_TICKS);
     else if (env.kind !== 'collection') markReached(envs, name, ALL_PAST_TICKS);
-    else if (!tree.reached.has(env.collectionId))
-      await tree.addWithAncestors(env.collectionId, ALL_PAST_TICKS);
+    else if (!ancestors.reached.has(env.collectionId))
+      await ancestors.addWithAncestors(env.collectionId, ALL_PAST_TICKS);
   }
 
   const scopes: [PillarFilter, boolean][] = [];
   for (const [pillarenv, isPresent] of envs)
     scopes.push([{ tgtTypes: ['root', 'minion', 'task_tpl'], pillarenv }, isPresent]);
-  for (const [tgtId, isPresent] of tree.reached)
+  for (const [tgtId, isPresent] of ancestors.reached)
     scopes.push([{ tgtTypes: ['collection'], tgtId }, isPresent]);
   scopes.push(...batchTaskScopes(tasks));
   const pillars = new Map<PillarRecord, ExposureReason>();
@@ -123,9 +123,9 @@ export async function findMinionExposure(
       if (pillar.isSecret) pillars.set(pillar, isPresent ? 'scope' : 'former-scope');
   }
   const pillarenvs = new Set(envs.keys());
-  for (const id of tree.reached.keys()) {
+  for (const id of ancestors.reached.keys()) {
     pillarenvs.add(collectionEnv(id));
-    for (const { record } of await tree.readStates(id)) pillarenvs.add(collectionEnv(id, record.owner));
+    for (const { record } of await ancestors.readStates(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
   const past = await readPastVersions(
     store,
@@ -146,7 +146,7 @@ export async function findMinionExposure(
     ),
     ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
   ];
-  const limits = [...describeHistories(histories), ...tree.gaps, ...requested.limits];
+  const limits = [...describeHistories(histories), ...ancestors.gaps, ...requested.limits];
   return { findings, limits: [...new Set(limits)], next: requested.next };
 }
 

@@ -8,25 +8,26 @@ export type MovedFieldFinder = (
   removedFields: ReadonlyMap<string, Iterable<ExposureReason>>,
 ) => Promise<ExposureFinding[]>;
 
-type Holders = Map<string, Omit<ExposureFinding, 'reasons'>[]>;
+type SecretsByFieldId = Map<string, Omit<ExposureFinding, 'reasons'>[]>;
 type Store = Pick<EstateStore, 'listOutlines'>;
 
 /** The outlines are read at most once, when they are first needed. */
 export function createMovedFieldFinder(store: Store): MovedFieldFinder {
-  let holders: Holders | undefined;
+  let secretsByFieldId: SecretsByFieldId | undefined;
   return async (removedFields) => {
     if (removedFields.size === 0) return [];
-    holders ??= await readHolders(store);
+    secretsByFieldId ??= await indexSecretFields(store);
     return [...removedFields].flatMap(([id, reasons]) =>
-      (holders?.get(id) ?? []).map((holder) => ({ ...holder, reasons: [...reasons] })),
+      (secretsByFieldId?.get(id) ?? []).map((entry) => ({ ...entry, reasons: [...reasons] })),
     );
   };
 }
 
-async function readHolders(store: Store): Promise<Holders> {
-  const holders: Holders = new Map();
+async function indexSecretFields(store: Store): Promise<SecretsByFieldId> {
+  const secretsByFieldId: SecretsByFieldId = new Map();
   for await (const pillar of iterateRows((page) => store.listOutlines(page)))
     for (const secret of listPillarSecrets(pillar))
-      for (const id of secret.ids) holders.set(id, [...(holders.get(id) ?? []), { pillar, secret }]);
-  return holders;
+      for (const id of secret.ids)
+        secretsByFieldId.set(id, [...(secretsByFieldId.get(id) ?? []), { pillar, secret }]);
+  return secretsByFieldId;
 }

@@ -81,7 +81,7 @@ export function mergeFindings(findings: readonly ExposureFinding[]): ExposureFin
 }
 
 /** Formats findings for the API, adding the command that replaces each secret. */
-export async function viewFindings(
+export async function toExposedSecrets(
   store: Pick<EstateStore, 'listOutlines'>,
   findings: readonly ExposureFinding[],
 ): Promise<ExposedSecret[]> {

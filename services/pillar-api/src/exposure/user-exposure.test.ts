@@ -25,9 +25,9 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
   let atMs = 0;
   const write = (by: string, mutation: Mutation) =>
     store.write({ by, atMs: ++atMs, events: [], mutations: [mutation] });
-  const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
+  const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const create = (by: string, pid: string, keys: string) =>
-    write(by, { kind: 'pillar.create', record: { pid, name: pid, ...place, ...buildContent(keys) } });
+    write(by, { kind: 'pillar.create', record: { pid, name: pid, ...target, ...buildContent(keys) } });
   const update = (pid: string, keys: string) =>
     write('bob', { kind: 'pillar.update', pid, expectTick: undefined, ...buildContent(keys) });
   // This pillar is read first, so the user is already known when the search reaches the others.

@@ -155,8 +155,9 @@ async function readReveals(search: Search): Promise<string | undefined> {
  */
 async function readUnseals(search: Search): Promise<string | undefined> {
   const page = await readAudit(search, { resource: 'pillars/unseal', with_notes: true });
-  const stored = page?.items.filter(({ status, notes }) => status === 202 && !notes?.summary) ?? [];
-  for (const [pid, entries] of Map.groupBy(stored, ({ uid }) => uid)) {
+  const plaintextProposals =
+    page?.items.filter(({ status, notes }) => status === 202 && !notes?.summary) ?? [];
+  for (const [pid, entries] of Map.groupBy(plaintextProposals, ({ uid }) => uid)) {
     const reveals = entries.map(({ at }): Reveal => ({ atMs: Date.parse(at), why: 'was-plain' }));
     await tracePillar(search, await search.store.listVersions(pid), reveals);
   }

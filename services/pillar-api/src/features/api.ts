@@ -1,9 +1,9 @@
 import { createTotalsRoute } from '../estate/totals.ts';
 import { createGenerateRoute } from '../generated-values/generate-route.ts';
 import { createIdempotency } from '../http/idempotency.ts';
-import { listTouchedRoute } from '../minions/list-touched.ts';
-import { registerMinionRoute } from '../minions/register-minion.ts';
-import { reportRoutes } from '../minions/states/record.ts';
+import { createListAffectedRoute } from '../minions/list-touched.ts';
+import { createRegisterMinionRoute } from '../minions/register-minion.ts';
+import { createMinionReportRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
 import type { BaseContext } from './base.ts';
 import { addEstateFeature, type EstateFeature } from './estate.ts';
@@ -34,7 +34,13 @@ function listBusRoutes(
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
-  const register = registerMinionRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
+  const register = createRegisterMinionRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateRoute({ estate, kms, keys, auditor });
-  return [register, generate, listTouchedRoute(store), createTotalsRoute(store), ...reportRoutes(store, bus)];
+  return [
+    register,
+    generate,
+    createListAffectedRoute(store),
+    createTotalsRoute(store),
+    ...createMinionReportRoutes(store, bus),
+  ];
 }

@@ -1,5 +1,5 @@
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, createBusChecks, type RunningBusService } from '@colonnade/bus';
+import { type Bus, connectService, createBusFitnessChecks, type RunningBusService } from '@colonnade/bus';
 import { type EstateStore, findSqliteVersionProblem, openEstateStore } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
@@ -13,7 +13,7 @@ import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/wa
 import { loadOidcVerifier } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
-import { createStoreDateMemory } from '../estate/date-memory.ts';
+import { createEstateDateStore } from '../estate/date-memory.ts';
 import { watchWrites } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
@@ -37,9 +37,9 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const signInSetup = readSignInSetup(config, telemetry.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
-  const dateGuard = stack.use(await startDateGuard(createStoreDateMemory(store), logger));
+  const dateGuard = stack.use(await startDateGuard(createEstateDateStore(store), logger));
   stack.use(registerNeededFiles(() => (store.file ? [store.file] : [])));
-  const retired = isRetired ? await retireBootstrapTokens(store) : [];
+  const retiredTokenIds = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, telemetry };
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
@@ -62,7 +62,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     identityJobs({
       telemetry,
       registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
-      recordRetired: () => auditRetiredTokens(auditor, retired),
+      recordRetired: () => auditRetiredTokens(auditor, retiredTokenIds),
     }),
   );
   const resources = {
@@ -74,7 +74,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     store,
     bus,
     auditor,
-    watch: auditTelemetry,
+    auditTelemetry,
     kms,
     health,
     jobs,
@@ -120,7 +120,7 @@ function watchFitness({ stack, config, logger, store, bus, health }: FitnessDeps
       ...(config.apiRole !== 'all' && { role: config.apiRole }),
       hostName: config.hostName,
       channel: bus.peers,
-      checks: { store: () => store.ping(), ...createBusChecks(bus) },
+      checks: { store: () => store.ping(), ...createBusFitnessChecks(bus) },
       canTakeOver: () => busState.served !== undefined,
       health,
       logger,

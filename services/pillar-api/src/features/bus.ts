@@ -13,7 +13,7 @@ export async function serveBus(base: BaseContext, api: ApiFeature | undefined): 
       health,
       createOwnVitalsReader(config, store, telemetry.countRequests, () => api?.generator.getLastPass()),
     ),
-    signInSetup.issuerFailures,
+    signInSetup.issuerProblems,
   );
   const readVitals = async () => ({ ...(await readOwnVitals()), ...base.dateGuard.vitals() });
   busState.served = stack.use(

@@ -16,16 +16,16 @@ export function addEventsFeature(base: BaseContext) {
     createSchemaEngine({ maxWaiting: 2048, maxWaitingPerCaller: 512, batchSize: 64 }),
   );
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
-  const capacity: StreamCapacity = createStreamCapacity({
+  const streamCapacity: StreamCapacity = createStreamCapacity({
     bus,
     readInboxes: (streamEnds) => subscriptions.readInboxReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const deps = { streamCapacity: capacity, eventSchemas, eventRates, pace: createEventPacer() };
+  const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventPacer() };
   const subscriptions = stack.use(createSubscriptions(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
-  jobs.add(eventJobs({ ...base, streamCapacity: capacity, store: jobStore, subscriptions, wakeDelivery }));
+  jobs.add(eventJobs({ ...base, streamCapacity, store: jobStore, subscriptions, wakeDelivery }));
   return {
     ...deps,
     subscriptions,

@@ -2,7 +2,7 @@ import { findStuckProtections } from '../approvals/approvers.ts';
 import { createEmergencyCheck } from '../approvals/emergencies.ts';
 import { createHealthExaminer } from '../health/examine.ts';
 import { healthJobs } from '../jobs.ts';
-import { watchEvidence } from '../minions/states/evidence.ts';
+import { createStateEvidence } from '../minions/states/evidence.ts';
 import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
@@ -14,7 +14,11 @@ export function addHealthFeature(
   { subscriptions }: EventsFeature,
 ) {
   const { config, store, bus, telemetry, jobs, signInSetup, busState } = base;
-  const evidence = watchEvidence({ store, bus, isRefused: () => busState.served?.isRefused() ?? false });
+  const evidence = createStateEvidence({
+    store,
+    bus,
+    isRefused: () => busState.served?.isRefused() ?? false,
+  });
   const examine = createHealthExaminer({
     evidence,
     findEmergencies: createEmergencyCheck(store),

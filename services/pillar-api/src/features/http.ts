@@ -38,8 +38,21 @@ export async function serveHttp(
   base: BaseContext,
   { eventsFeature, api, denials }: HttpFeatures,
 ): Promise<string> {
-  const { stack, config, store, kms, keys, oidc, rates, auditor, watch, health, metrics, isRetired } = base;
-  const audit = stack.use(createApiAuditPlugin({ auditor, watch, mode: config.auditMode, store }));
+  const {
+    stack,
+    config,
+    store,
+    kms,
+    keys,
+    oidc,
+    rates,
+    auditor,
+    auditTelemetry,
+    health,
+    metrics,
+    isRetired,
+  } = base;
+  const audit = stack.use(createApiAuditPlugin({ auditor, auditTelemetry, mode: config.auditMode, store }));
   const publicUrl = base.signInSetup.signInSettings?.url;
   const app = createApp({
     authenticator: {

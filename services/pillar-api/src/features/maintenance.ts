@@ -1,6 +1,6 @@
 import { removeEndedProposals } from '../approvals/cleanup.ts';
 import { createHistoryRetention } from '../estate/retention.ts';
-import { defineLeases, expiryJobs, upkeepJobs } from '../jobs.ts';
+import { defineLeases, expiryJobs, maintenanceJobs } from '../jobs.ts';
 import { createRewrapWorker } from '../secrets/rewrap/worker.ts';
 import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
@@ -31,7 +31,7 @@ export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeatu
     { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
     { store, kms, auditor, telemetry, wake: (): void => jobs.wake('rewrapValues') },
   );
-  jobs.add(upkeepJobs({ ...base, store: jobStore, estate, retention, rewrap }));
+  jobs.add(maintenanceJobs({ ...base, store: jobStore, estate, retention, rewrap }));
   jobs.add(expiryJobs(config, { ...base, estate }));
   return { retention, rewrap };
 }

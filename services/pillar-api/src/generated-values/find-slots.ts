@@ -68,7 +68,7 @@ export async function findOrphanedValues(
   const slots = await Array.fromAsync(
     findMinionSlots(store, [{ master: env.master, id: env.minionId }], names),
   );
-  const used = new Set(slots.flat().map(({ place }) => place.name));
+  const used = new Set(slots.flat().map(({ address }) => address.name));
   return generated.filter(({ name }) => !used.has(name));
 }
 
@@ -118,7 +118,7 @@ async function createSlotFinder(store: Store) {
       const ownPillars = scopes.get(ownScope)?.byName ?? new Map();
       // An import can copy a recipe along with its ID. The most specific copy wins.
       const candidates = sources.map((source) => buildMinionSlot(source, minion, ownPillars));
-      const slots = [...new Map(candidates.map((slot) => [slot.place.name, slot])).values()];
+      const slots = [...new Map(candidates.map((slot) => [slot.address.name, slot])).values()];
       const hasOtherLayer = ({ name, pid }: PillarRecord) =>
         views.flat().some((scope) =>
           scopes
@@ -135,7 +135,7 @@ async function createSlotFinder(store: Store) {
           ? []
           : views.flatMap((view) => listNeededNames(view, getPillars)));
       scopes.delete(ownScope);
-      return slots.filter((slot) => certainSlots.has(slot) || needed.includes(slot.place.name));
+      return slots.filter((slot) => certainSlots.has(slot) || needed.includes(slot.address.name));
     });
   };
 }

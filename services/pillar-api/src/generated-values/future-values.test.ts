@@ -7,7 +7,7 @@ import type { GeneratedSlot } from './slots.ts';
 const DAY_MS = 86_400_000;
 const buildSlot = (day: number, recipe: object): GeneratedSlot =>
   ({
-    held: buildGenerateMarker({}, { made_at: new Date(day * DAY_MS).toISOString() }),
+    valueMarker: buildGenerateMarker({}, { made_at: new Date(day * DAY_MS).toISOString() }),
     source: { recipe },
   }) as GeneratedSlot;
 

@@ -13,17 +13,17 @@ export const HARMLESS_LEAD_MS = 300_000;
  * values would do harm. So a password keeps its rhythm, counted backward from when it was made. A certificate isn't
  * valid yet, and is replaced at once unless it is today's date that looks wrong.
  */
-export function createFutureSchedule(date: Pick<DateWatch, 'isSetBack'>): FutureSchedule {
+export function createFutureSchedule(dateWatch: Pick<DateWatch, 'isSetBack'>): FutureSchedule {
   /** When this process first saw each future `made_at`. */
   const firstSeenMs = new Map<number, number>();
-  return ({ held, source: { recipe } }) => {
+  return ({ valueMarker, source: { recipe } }) => {
     const nowMs = Date.now();
-    const createdMs = getMarkerTimeMs(held, 'made_at') ?? 0;
+    const createdMs = getMarkerTimeMs(valueMarker, 'made_at') ?? 0;
     if (createdMs - nowMs <= HARMLESS_LEAD_MS) {
       firstSeenMs.delete(createdMs);
       return Infinity;
     }
-    if (recipe.type === 'certificate') return date.isSetBack() ? Infinity : 0;
+    if (recipe.type === 'certificate') return dateWatch.isSetBack() ? Infinity : 0;
     if (recipe.every === undefined) return Infinity;
     const sinceMs = Math.min(firstSeenMs.get(createdMs) ?? nowMs, nowMs);
     firstSeenMs.set(createdMs, sinceMs);

@@ -20,14 +20,14 @@ export function createGenerateRoute(
     await checkMaster(token, master);
     const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], names))).flat();
     const refused = names
-      .filter((name) => !slots.some(({ place }) => place.name === name))
+      .filter((name) => !slots.some(({ address }) => address.name === name))
       .map((name) => ({ name, reason: NO_SLOT }));
     const missing = slots.filter(({ stored }) => stored === undefined);
     while (missing.length > 0) {
       const batch = missing.splice(0, LIMITS.batchPillars);
-      for (const [{ place }, error] of await generateAudited(deps, batch, call, masterSubject(master))) {
+      for (const [{ address }, error] of await generateAudited(deps, batch, call, masterSubject(master))) {
         if (error.retryable) throw error;
-        if (!isRaceError(error)) refused.push({ name: place.name, reason: error.message });
+        if (!isRaceError(error)) refused.push({ name: address.name, reason: error.message });
       }
     }
     return { refused };

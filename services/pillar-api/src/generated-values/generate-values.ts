@@ -29,7 +29,7 @@ import {
   retireGeneratedValue,
   updateMarkerState,
 } from '../secrets/outlines/generated-state.ts';
-import { checkStoredSize } from '../secrets/outlines/plan.ts';
+import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 import { findCertificateRefusals } from './protected-names.ts';
 import { type GeneratedSlot, isGeneratedBefore } from './slots.ts';
 
@@ -77,7 +77,7 @@ async function generateValues(
     for (const slot of failed) failures.set(slot, error);
     return [];
   };
-  const pendingChanges = [...Map.groupBy(allowed, ({ place }) => place).values()].flatMap((group) => {
+  const pendingChanges = [...Map.groupBy(allowed, ({ address }) => address).values()].flatMap((group) => {
     try {
       return buildPendingChange(group as PendingChange['slots'], false);
     } catch (error) {
@@ -167,7 +167,7 @@ export async function generateAudited(
 }
 
 function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolean): PendingChange {
-  const [{ source, place, stored }] = slots;
+  const [{ source, address, stored }] = slots;
   const isPerMinion = source.recipe.per === 'minion';
   const markers = slots.map((slot) =>
     isPerMinion
@@ -182,31 +182,34 @@ function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolea
   const ids = [...new Set(listSealedFields(outline.value).map(({ id }) => id))];
   const keep =
     stored === undefined || ids.length === 0 ? undefined : { enc: getSealedPart(stored.value), ids };
-  const generate = slots.map((slot) => resolveRecipeForScope(slot.source.recipe, place));
-  return { slots, outline, markers, change: { context: place, keep, set: [], generate } };
+  const generate = slots.map((slot) => resolveRecipeForScope(slot.source.recipe, address));
+  return { slots, outline, markers, change: { context: address, keep, set: [], generate } };
 }
 
 /**
  * Builds the marker for a minion's own pillar from the current recipe (without `per`) and the minion's current value.
  */
-function buildMinionMarker({ source: { marker }, held }: GeneratedSlot): ValueObject {
+function buildMinionMarker({ source: { marker }, valueMarker }: GeneratedSlot): ValueObject {
   const recipe = toOrderedObject(orderedEntries(getRecipe(marker)).filter(([option]) => option !== 'per'));
   const { id, rotated_at } = getGeneratedState(marker) ?? {};
-  return updateMarkerState(buildGenerateMarker(recipe, (held && getGeneratedState(held)) ?? {}), {
-    id,
-    rotated_at,
-  });
+  return updateMarkerState(
+    buildGenerateMarker(recipe, (valueMarker && getGeneratedState(valueMarker)) ?? {}),
+    {
+      id,
+      rotated_at,
+    },
+  );
 }
 
 function buildDraft(
   { slots, outline, markers }: PendingChange,
   { enc, made }: { enc: Value; made: Value[] },
 ): Draft {
-  const [{ place, stored }] = slots;
+  const [{ address, stored }] = slots;
   const value = joinOutline(enc, { ...outline, value: fillGeneratedValues(outline.value, markers, made) });
-  checkStoredSize(value);
+  checkStoredOutlineSize(value);
   if (stored === undefined) {
-    const record = { ...place, pid: randomUUID(), value, isSecret: true };
+    const record = { ...address, pid: randomUUID(), value, isSecret: true };
     return { slots, mutation: { kind: 'pillar.create', record } };
   }
   const mutation = {

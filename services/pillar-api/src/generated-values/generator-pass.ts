@@ -49,7 +49,7 @@ export async function runGeneratorPass(
   groups: AsyncIterable<GeneratedSlot[]>,
   deps: GeneratorPassDeps,
   round: JobRound,
-  futureDueMs: FutureSchedule,
+  getFutureDueMs: FutureSchedule,
 ): Promise<GeneratorPass> {
   const pass: GeneratorPass = {
     hasRecipes: false,
@@ -89,7 +89,7 @@ export async function runGeneratorPass(
     pass.hasRecipes = true;
     const due: GeneratedSlot[] = [];
     for (const slot of slots) {
-      const atMs = Math.min(computeDueAtMs(slot, await fetchBundle(slot)), futureDueMs(slot));
+      const atMs = Math.min(computeDueAtMs(slot, await fetchBundle(slot)), getFutureDueMs(slot));
       if (atMs <= Date.now()) due.push(slot);
       else pass.nextMs = Math.min(pass.nextMs, atMs);
     }
@@ -106,7 +106,8 @@ function recordFailure(pass: GeneratorPass, slot: GeneratedSlot, error: Colonnad
   const about = describeRecipeSource(slot.source);
   const previous = pass.overdue.get(about);
   const isUrgent =
-    slot.held === undefined || (getMarkerTimeMs(slot.held, 'expires_at') ?? Infinity) <= Date.now();
+    slot.valueMarker === undefined ||
+    (getMarkerTimeMs(slot.valueMarker, 'expires_at') ?? Infinity) <= Date.now();
   pass.overdue.set(about, {
     count: (previous?.count ?? 0) + 1,
     example: previous?.example ?? `${describeSlot(slot)}: ${error.message}`,

@@ -42,9 +42,9 @@ const readOrigin = (): number => Date.now() - performance.now();
 export function createValueGenerator(
   store: Estate['store'],
   deps: GeneratorPassDeps,
-  date: Pick<DateWatch, 'isSetBack'>,
+  dateWatch: Pick<DateWatch, 'isSetBack'>,
 ): ValueGenerator {
-  const futureDueMs = createFutureSchedule(date);
+  const getFutureDueMs = createFutureSchedule(dateWatch);
   /** Minions whose memberships have changed, as `master/id`. */
   const minions = new Set<string>();
   /** Pillars whose minions may need other values now. */
@@ -113,7 +113,7 @@ export function createValueGenerator(
   const runFullPass = async (round: JobRound): Promise<void> => {
     resetSchedule();
     const startedMs = performance.now();
-    lastPass = await runGeneratorPass(findAllSlots(store), deps, round, futureDueMs);
+    lastPass = await runGeneratorPass(findAllSlots(store), deps, round, getFutureDueMs);
     lastAtMs = performance.now();
     const searchMs = lastAtMs - startedMs - lastPass.generatingMs;
     // A search that took this long was frozen, not busy.
@@ -137,7 +137,7 @@ export function createValueGenerator(
       findMinionSlots(store, Array.from(changed, splitMinionKey)),
       deps,
       round,
-      futureDueMs,
+      getFutureDueMs,
     );
     // Only a full pass reports to the health check, so request one after a failure.
     scheduleAt(pass.isUnfinished ? 0 : pass.nextMs);

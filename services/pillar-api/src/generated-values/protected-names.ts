@@ -71,7 +71,7 @@ export async function findCertificateRefusals(
   if (protections.length === 0) return new Map();
   const claims: (CertificateClaim & { slot: GeneratedSlot })[] = [];
   for (const slot of certificates) {
-    const env = parseEnv(slot.place.pillarenv);
+    const env = parseEnv(slot.address.pillarenv);
     const minion = env.kind === 'minion' ? await store.getMinion(env.master, env.minionId) : undefined;
     if (minion !== undefined) claims.push({ minion, source: slot.source, slot });
   }
@@ -100,13 +100,13 @@ async function createOwnNameLookup(store: Store, { tree }: CollectionIndex) {
       .map((id) => collectionEnv(id, tree.get(id)?.owner));
     const shared = [BASE_ENV, ...(envsByMaster.get(minion.master) ?? []), ...branches]
       .flatMap((scope) => byScope.get(scope) ?? [])
-      .flatMap((source) => listCertificateNames({ minion, source }, isFromId));
+      .flatMap((source) => listCertificateNames({ minion, source }, isDerivedFromMinionId));
     const ownSources = byScope.get(minionEnv(minion.id, minion.master)) ?? [];
     return [...shared, ...ownSources.flatMap((source) => listCertificateNames({ minion, source }))];
   };
 }
 
-function isFromId(name: string): boolean {
+function isDerivedFromMinionId(name: string): boolean {
   return parseTextTemplate(name).some((piece) => typeof piece !== 'string' && piece.keys[0] !== 'master');
 }
 

@@ -48,7 +48,7 @@ export async function rotateAuthority(
 }
 
 /** Finds the pillarenvs that contain a certificate recipe for this CA. */
-export async function findScopesOfAuthority(store: Estate['store'], name: string): Promise<string[]> {
+export async function findScopesUsingAuthority(store: Estate['store'], name: string): Promise<string[]> {
   const scopes = new Set<string>();
   for await (const pillar of iterateRows((page) => store.listOutlines(page)))
     if (listRecipeSources(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))

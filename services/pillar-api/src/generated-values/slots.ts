@@ -34,13 +34,13 @@ export type RecipeSource = {
 /** The location of one generated value: the recipe's own marker, or a minion's `generated/ID` pillar. */
 export type GeneratedSlot = {
   source: RecipeSource;
-  place: PillarAddress;
+  address: PillarAddress;
   /**
    * The pillar at that location, and the marker that holds the value. Both are undefined if the minion has no value
    * yet.
    */
   stored: PillarRecord | undefined;
-  held: ValueObject | undefined;
+  valueMarker: ValueObject | undefined;
 };
 
 /**
@@ -86,18 +86,18 @@ export function isGenerated({ name, value }: Pick<PillarRecord, 'name' | 'value'
   return isGeneratedName(name) && readOutline(value)?.generated === true;
 }
 
-/** Whether a pillar is a per-minion certificate whose names would be wrong if it moved to `place`. */
-export function wouldChangeCertificateNames(pillar: PillarRecord, place: PillarAddress): boolean {
+/** Whether a pillar is a per-minion certificate whose names would be wrong if it moved to `newAddress`. */
+export function wouldChangeCertificateNames(pillar: PillarRecord, newAddress: PillarAddress): boolean {
   if (!isGenerated(pillar)) return false;
   const recipe = readRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
   if (recipe.type !== 'certificate') return false;
-  const getNamesAt = (location: PillarAddress) =>
-    String((resolveRecipeForScope(recipe, location) as typeof recipe).names ?? location.tgtId);
-  return getNamesAt(pillar) !== getNamesAt(place);
+  const getNamesAt = (address: PillarAddress) =>
+    String((resolveRecipeForScope(recipe, address) as typeof recipe).names ?? address.tgtId);
+  return getNamesAt(pillar) !== getNamesAt(newAddress);
 }
 
 export function buildSharedSlot(source: RecipeSource): GeneratedSlot {
-  return { source, place: source.pillar, stored: source.pillar, held: source.marker };
+  return { source, address: source.pillar, stored: source.pillar, valueMarker: source.marker };
 }
 
 /** @param ownPillars the pillars of the minion's own scope, by name */
@@ -109,7 +109,7 @@ export function buildMinionSlot(
   const name = getGeneratedPillarName(source.marker) ?? '';
   const stored = ownPillars.get(name)?.find(isGenerated);
   const valueMarker = stored && (readOutline(stored.value)?.value as ValueObject);
-  return { source, place: { ...minionTarget(id, master), name }, stored, held: valueMarker };
+  return { source, address: { ...minionTarget(id, master), name }, stored, valueMarker };
 }
 
 /** Reads a timestamp from a marker's state as epoch milliseconds, or undefined if it is missing. */
@@ -130,10 +130,13 @@ export function computeScheduledMs(marker: ValueObject, every: string | undefine
  * @param bundle the current bundle of its CA, if known
  */
 export function computeDueAtMs(slot: GeneratedSlot, bundle: string | undefined): number {
-  const { held, source } = slot;
-  if (held === undefined || getGeneratedState(held)?.current === undefined) return 0;
-  const isReplaced = isGeneratedBefore(slot, 'rotated_at') || isDifferentCertificate(source.marker, held);
-  return isReplaced || hasOutdatedBundle(slot, bundle) ? 0 : computeScheduledMs(held, source.recipe.every);
+  const { valueMarker, source } = slot;
+  if (valueMarker === undefined || getGeneratedState(valueMarker)?.current === undefined) return 0;
+  const isReplaced =
+    isGeneratedBefore(slot, 'rotated_at') || isDifferentCertificate(source.marker, valueMarker);
+  return isReplaced || hasOutdatedBundle(slot, bundle)
+    ? 0
+    : computeScheduledMs(valueMarker, source.recipe.every);
 }
 
 /**
@@ -142,15 +145,15 @@ export function computeDueAtMs(slot: GeneratedSlot, bundle: string | undefined):
  * was generated for, so clocks on different hosts are never compared.
  */
 export function isGeneratedBefore(
-  { held, source }: GeneratedSlot,
+  { valueMarker, source }: GeneratedSlot,
   time: 'rotated_at' | 'dropped_at',
 ): boolean {
-  return (getMarkerTimeMs(held, 'rotated_at') ?? 0) < (getMarkerTimeMs(source.marker, time) ?? 0);
+  return (getMarkerTimeMs(valueMarker, 'rotated_at') ?? 0) < (getMarkerTimeMs(source.marker, time) ?? 0);
 }
 
 /** Whether a slot holds a certificate from a different rotation step of its CA. */
-export function hasOutdatedBundle({ held }: GeneratedSlot, bundle: string | undefined): boolean {
-  const current = held && getGeneratedState(held)?.current;
+export function hasOutdatedBundle({ valueMarker }: GeneratedSlot, bundle: string | undefined): boolean {
+  const current = valueMarker && getGeneratedState(valueMarker)?.current;
   return bundle !== undefined && isMapping(current) && current.ca !== bundle;
 }
 
@@ -161,8 +164,8 @@ export function describeRecipeSource({ pillar, path }: RecipeSource): string {
 }
 
 /** Like `describeRecipeSource`, but also names the minion for a per-minion value. */
-export function describeSlot({ source, place }: GeneratedSlot): string {
-  const env = parseEnv(place.pillarenv);
+export function describeSlot({ source, address }: GeneratedSlot): string {
+  const env = parseEnv(address.pillarenv);
   const isPerMinion = source.recipe.per === 'minion' && env.kind === 'minion';
   return `${describeRecipeSource(source)}${isPerMinion ? ` for ${env.master}/${env.minionId}` : ''}`;
 }

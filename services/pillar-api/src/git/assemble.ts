@@ -41,21 +41,23 @@ export async function planAssembledPillar(
   request: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Promise<{ planned: PlannedRecord; assembly: SecretAssembly }> {
-  const { file, place, existing } = request;
-  if (place.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
+  const { file, address, existing } = request;
+  if (address.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
   const { value, isSecret, details, sources } =
     planWholeSecret(request, origins) ?? planFields(request, origins);
-  const isHere = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(place);
-  const local = [...sources].flatMap(([source, ids]) => (isHere(source) ? { value: source.value, ids } : []));
-  const foreign = [...sources].flatMap(([source, ids]) =>
-    isHere(source) ? [] : { pid: source.pid, tick: (source as PillarRecord).tick, ids },
+  const isAtSameAddress = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(address);
+  const local = [...sources].flatMap(([source, ids]) =>
+    isAtSameAddress(source) ? { value: source.value, ids } : [],
   );
-  const isMoved = existing !== undefined && !isHere(existing);
+  const foreign = [...sources].flatMap(([source, ids]) =>
+    isAtSameAddress(source) ? [] : { pid: source.pid, tick: (source as PillarRecord).tick, ids },
+  );
+  const isMoved = existing !== undefined && !isAtSameAddress(existing);
   const movesSecrets = (isMoved && canYieldSecret(file.form)) || origins.some(({ op }) => op === 'move');
   const needsProposal = !(foreign.length > 0 ? moveRights.canDecrypt : moveRights.canPlace);
   const move = movesSecrets
     ? ({
-        step: { step: 'move', to: place, sources: foreign, carried: listCarried(moves, file, origins) },
+        step: { step: 'move', to: address, sources: foreign, carried: listCarried(moves, file, origins) },
         waits: needsProposal,
       } as const)
     : undefined;
@@ -63,12 +65,12 @@ export async function planAssembledPillar(
   const deletion = existing ? undefined : origins.find((origin) => origin.op === 'restore');
   const proposedPid = origins.find((origin) => origin.op === 'take')?.newPid;
   const pid = existing?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
-  const record = { pid, ...place, value, isSecret };
+  const record = { pid, ...address, value, isSecret };
   await planning.check({ kind: 'pillar', id: pid, before: existing, after: record, deferred: move?.step });
   const change = toImportChange(record, existing, deletion?.newestTick);
   const planned: PlannedRecord = {
     kind: 'pillar',
-    key: `${place.pillarenv} ${place.name}`,
+    key: `${address.pillarenv} ${address.name}`,
     stored: existing,
     isSecret,
     change,
@@ -129,7 +131,7 @@ function planWholeSecret(
 }
 
 function planFields(
-  { file: { form, hidden }, place }: PillarPlanRequest,
+  { file: { form, hidden }, address }: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Content {
   assertValidOutline(form);
@@ -144,13 +146,13 @@ function planFields(
     checkPlainValue(plain);
     return { value: plain, isSecret: false, details: {}, sources };
   }
-  assertOutlineAllowed(place);
+  assertOutlineAllowed(address);
   const neededIds = new Set(listSealedFields(plan.outline).map(({ id }) => id));
   for (const { source, marker } of origins)
     for (const { id } of listSealedFields(marker))
       if (neededIds.delete(id)) sources.set(source, [...(sources.get(source) ?? []), id]);
   const value = joinOutline({ [ENC_MARKER]: null }, { value: plan.outline, hidden });
-  const fields = { context: place, stored: undefined, plan, hidden };
+  const fields = { context: address, stored: undefined, plan, hidden };
   return { value, isSecret: true, details: { fields }, sources };
 }
 

@@ -51,7 +51,7 @@ export async function comparePillars(
       if (!isOwned(scope)) throw createNotOwnedError();
       const target = await resolveTarget(planning.lookup, toImportTarget(scope), planning.principal.sub);
       const subject = { scope, pillar: { name, pillarenv: target.pillarenv } };
-      const request = { file: { ...record, form }, place: { ...target, name }, existing };
+      const request = { file: { ...record, form }, address: { ...target, name }, existing };
       try {
         const plan = await planPillar(comparison, request, moved !== undefined);
         if (plan.planned.change === undefined) return;

@@ -25,7 +25,7 @@ export async function compareSchemas(
 ) {
   const { estate, planning, differences } = comparison;
   const isOwned = createOwnershipCheck(estate.owns, tree.values());
-  const idsInFiles = new Set(files.map(({ record }) => formatSchemaId(toSchemaLocation(record))));
+  const idsInFiles = new Set(files.map(({ record }) => formatSchemaId(toSchemaTarget(record))));
   for (const deletion of [...estate.schemas.values()]
     .filter(({ id }) => !idsInFiles.has(id))
     .map(planDeletion))
@@ -35,25 +35,25 @@ export async function compareSchemas(
     });
   for (const { line, record } of files) {
     const { scope } = record;
-    const place = toSchemaLocation(record);
+    const target = toSchemaTarget(record);
     await tryCompareRecord(comparison, { line, scope }, async () => {
-      if (place.collectionId === undefined && (scope.kind !== 'env' || scope.id !== 'base'))
+      if (target.collectionId === undefined && (scope.kind !== 'env' || scope.id !== 'base'))
         throw createInvalidFileError('only base and collections can have schemas');
       if (!isOwned(scope)) throw createNotOwnedError();
-      const importRecord = { ...record, collection_id: place.collectionId };
+      const importRecord = { ...record, collection_id: target.collectionId };
       const planned = await planRecord(planning, importRecord).catch((error: unknown) => {
         if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
-        throw createInvalidFileError(`${describeFieldPath([], place.name)}: ${error.message}`);
+        throw createInvalidFileError(`${describeFieldPath([], target.name)}: ${error.message}`);
       });
       if (planned.change === undefined) return;
       const before = planned.before && valueToOutline(planned.before);
       const after = planned.after && valueToOutline(planned.after);
-      differences.push({ scope, schema: place, line, planned, before, after });
+      differences.push({ scope, schema: target, line, planned, before, after });
     });
   }
 }
 
-function toSchemaLocation({ scope, name }: FileRecordByKind<'schema'>) {
+function toSchemaTarget({ scope, name }: FileRecordByKind<'schema'>) {
   return { collectionId: scope.kind === 'collection' ? scope.id : undefined, name };
 }
 

@@ -23,7 +23,7 @@ import type { OfferedSecretFinder } from './offered-secrets.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import type { PastSecretSearch } from './past-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
-import type { FindSupplier } from './suppliers.ts';
+import type { SupplierFinder } from './suppliers.ts';
 
 /** `field` is a path within the record. */
 export type PlanProblem = Plan['problems'][number] & { field?: string | undefined };
@@ -72,7 +72,7 @@ export type ComparisonContext = {
   moveRights: { canPlace: boolean; canDecrypt: boolean };
   searchPastSecrets: PastSecretSearch;
   findOfferedSecret: OfferedSecretFinder;
-  findSupplier: FindSupplier;
+  findSupplier: SupplierFinder;
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */
   differences: FileDifference[];

@@ -69,7 +69,7 @@ export function checkSecretLoss(
     for (const { path } of recipes.filter((recipe) => !origins.some(({ at }) => isSamePath(at, recipe))))
       unused.delete(formatReference(pillar?.name ?? '', path));
     if (stored === undefined) continue;
-    const place = { scope: movedFrom ?? scope, name: stored.name };
+    const location = { scope: movedFrom ?? scope, name: stored.name };
     for (const oldSecret of listSecretMarkers(getSecretOutline(stored))) {
       const keptOrigin = origins.find(
         ({ op, marker }) => op === 'keep' && getSecretId(marker) === getSecretId(oldSecret.marker),
@@ -83,7 +83,7 @@ export function checkSecretLoss(
         const to = describeSecretLocation({ scope, name: pillar.name }, keptOrigin.at.path);
         secrets.push({
           op: 'move',
-          detail: `${describeSecretLocation(place, oldSecret.path)} moves to ${to}.`,
+          detail: `${describeSecretLocation(location, oldSecret.path)} moves to ${to}.`,
         });
       }
       if (keptIdsByPid.get(stored.pid)?.has(getSecretId(oldSecret.marker)) || isReplaced(oldSecret, origins))
@@ -91,15 +91,15 @@ export function checkSecretLoss(
       const reference = formatReference(stored.name, oldSecret.path);
       if (oldSecret.tag === '!generate') unused.delete(reference);
       if (oldSecret.tag !== '!generate' || head.drop_generated?.includes(reference)) {
-        secrets.push({ op: 'remove', detail: describeSecretLocation(place, oldSecret.path) });
+        secrets.push({ op: 'remove', detail: describeSecretLocation(location, oldSecret.path) });
         continue;
       }
       if (movedByHand.has(stored)) continue;
       const isRegenerated = recipes.some((recipe) => isSamePath(recipe, oldSecret));
       const suggestion = isRegenerated
         ? undefined
-        : (suggester.forLost({ ...oldSecret, ...place }) ?? MOVED_HINT);
-      const detail = `${formatFileScope(place.scope)}: the generated value ${reference} would be ${isRegenerated ? 'regenerated' : 'dropped'}; if this is intended, list its path under drop_generated in estate.yaml`;
+        : (suggester.forLost({ ...oldSecret, ...location }) ?? MOVED_HINT);
+      const detail = `${formatFileScope(location.scope)}: the generated value ${reference} would be ${isRegenerated ? 'regenerated' : 'dropped'}; if this is intended, list its path under drop_generated in estate.yaml`;
       const field = formatFieldPath(oldSecret.path);
       problems.push({
         code: 'generated',

@@ -34,8 +34,13 @@ export async function findDriftedRepository(
     .filter((pillar) => pillar !== undefined)
     .filter((pillar) => !toPillarForm(pillar).hidden);
   const [first, second] = sides;
-  const isSamePlace = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
-  if (first && second && isSamePlace && valuesIdentical(toPillarForm(first).form, toPillarForm(second).form))
+  const isSameAddress = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
+  if (
+    first &&
+    second &&
+    isSameAddress &&
+    valuesIdentical(toPillarForm(first).form, toPillarForm(second).form)
+  )
     return undefined;
   const repositories = await store.listRepositories();
   if (repositories.length === 0) return undefined;

@@ -104,9 +104,12 @@ export async function* findDrift<S extends DriftSubject>(
     const past =
       pillarenv === undefined ? undefined : await readBaselinePillars(store, baseline, pillarenv, names);
     for (const subject of group) {
-      const known = past?.versionsByName.get(subject.pillar?.name ?? '');
-      if (known && (await wasForeign(store, estate, subject.scope, Math.max(known.tick, baseline.upTo))))
-        past?.versionsByName.delete(known.name);
+      const baselineVersion = past?.versionsByName.get(subject.pillar?.name ?? '');
+      if (
+        baselineVersion &&
+        (await wasForeign(store, estate, subject.scope, Math.max(baselineVersion.tick, baseline.upTo)))
+      )
+        past?.versionsByName.delete(baselineVersion.name);
       const causes = await (past === undefined
         ? findRecordDriftCauses(store, estate, baseline, subject)
         : findPillarDriftCauses(
@@ -183,15 +186,15 @@ async function readBaselinePillars(
 async function findPillarDriftCauses(
   store: Store,
   past: BaselinePillars,
-  { pillar: place }: DriftSubject,
+  { pillar: address }: DriftSubject,
   current: PillarRecord | undefined,
 ): Promise<readonly DriftCause[]> {
-  const baselineVersion = past.versionsByName.get(place?.name ?? '');
+  const baselineVersion = past.versionsByName.get(address?.name ?? '');
   if (baselineVersion === undefined && current === undefined) return past.hasGap ? UNKNOWN_CAUSE : [];
   if (baselineVersion !== undefined && current !== undefined && hasSameForm(baselineVersion, current))
     return [];
   const isHere = ({ op, name, pillarenv }: PillarVersion) =>
-    op !== 'delete' && name === place?.name && pillarenv === place.pillarenv;
+    op !== 'delete' && name === address?.name && pillarenv === address.pillarenv;
   const causes: DriftCause[] = [];
   // The pillar may have been deleted or moved away, and another one put in its place.
   for (const pid of new Set([baselineVersion?.pid ?? [], current?.pid ?? []].flat())) {
@@ -306,14 +309,14 @@ async function findCausesInStates<R extends RecordsWithHistory['minions' | 'coll
     if (toForm(record) !== form) causes.push(cause);
     form = toForm(record);
   };
-  for (const [i, { record, end: ending }] of states.entries()) {
+  for (const [i, { record, end: stateEnd }] of states.entries()) {
     const replaced = states[i - 1]?.end;
     if (i > baselineIndex)
       addIfChanged(
         record,
         replaced?.isDeleted === false ? { ...replaced, verb: 'changed' } : toCreationCause(record),
       );
-    if (i >= baselineIndex && ending?.isDeleted) addIfChanged(undefined, { ...ending, verb: 'deleted' });
+    if (i >= baselineIndex && stateEnd?.isDeleted) addIfChanged(undefined, { ...stateEnd, verb: 'deleted' });
   }
   return causes.length === 0 ? UNKNOWN_CAUSE : causes;
 }

@@ -35,10 +35,10 @@ export type OfferedSecret = {
 /** Whether the author of a proposal may still write a pillar. */
 export type AuthorCheck = (
   proposal: Pick<Proposal, 'author' | 'createdAtMs'>,
-  place: PillarAddress,
+  address: PillarAddress,
 ) => Promise<boolean>;
 
-export type OfferedSecretFinder = (place: PillarAddress, id: string) => Promise<OfferedSecret | undefined>;
+export type OfferedSecretFinder = (address: PillarAddress, id: string) => Promise<OfferedSecret | undefined>;
 
 const MAX_OFFERED = 100;
 
@@ -69,8 +69,8 @@ export function createOfferedSecretFinder(
   canStillWrite: AuthorCheck,
 ): OfferedSecretFinder {
   let openProposals: Proposal[] | undefined;
-  return async (place, id) => {
-    const { pillarenv, name } = place;
+  return async (address, id) => {
+    const { pillarenv, name } = address;
     openProposals ??= await readOpenProposals(store);
     const proposal = openProposals.find(
       ({ sealed, expiresAtMs }) =>
@@ -85,14 +85,14 @@ export function createOfferedSecretFinder(
     const { base, source } = await readSides(store, mutation);
     if (source === undefined) return undefined;
     const { since = proposal.tick } = proposal;
-    const scope = { kind: 'collection', id: place.tgtId } as const;
-    if (place.tgtType === 'collection' && (await mayHaveBeenForeign(store, estate, scope, since)))
+    const scope = { kind: 'collection', id: address.tgtId } as const;
+    if (address.tgtType === 'collection' && (await mayHaveBeenForeign(store, estate, scope, since)))
       return undefined;
     const isNew = base === undefined && (await store.getVersion(source.pid)) === undefined;
     return {
       proposal: proposal.id,
       author: proposal.author,
-      isAuthorized: await canStillWrite(proposal, place),
+      isAuthorized: await canStillWrite(proposal, address),
       source,
       base,
       newPid: isNew ? source.pid : undefined,

@@ -79,7 +79,9 @@ type Fleet = Omit<OwnedEstate, 'pillars'>;
 
 async function readPillars(view: EstateView, fleet: Fleet): Promise<OwnedEstate['pillars']> {
   const pillars = new Map<string, OwnedPillar>();
-  for await (const page of ownsWholeEstate(fleet.owns) ? view.pages('pillars') : pickOwned(view, fleet)) {
+  for await (const page of ownsWholeEstate(fleet.owns)
+    ? view.pages('pillars')
+    : readOwnedPillarPages(view, fleet)) {
     for (const pillar of page) {
       const scope = findPillarScope(pillar, fleet);
       if (scope !== undefined && readOutline(pillar.value)?.generated !== true)
@@ -90,7 +92,7 @@ async function readPillars(view: EstateView, fleet: Fleet): Promise<OwnedEstate[
   return pillars;
 }
 
-async function* pickOwned(view: EstateView, { owns, isOwned, collections, minions }: Fleet) {
+async function* readOwnedPillarPages(view: EstateView, { owns, isOwned, collections, minions }: Fleet) {
   const scopes = [
     ...listOwnedIds(owns, 'env'),
     ...[...collections.values()]

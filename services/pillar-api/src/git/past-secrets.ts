@@ -33,7 +33,7 @@ export type PastSecret = {
 /** Returns a function that searches one pillar's history. `existing` is the pillar at that place now. */
 export type PastSecretSearch = (
   file: FileRecordByKind<'pillar'>,
-  place: PillarAddress,
+  address: PillarAddress,
   existing: PillarRecord | undefined,
 ) => (fileMarker: FoundMarker) => Promise<PastSecret | 'purged' | undefined>;
 
@@ -57,14 +57,14 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
     });
   }
 
-  return (file, place, existing) => {
+  return (file, address, existing) => {
     let versions: readonly PillarVersion[] | undefined;
     return async (fileMarker) => {
-      versions ??= await readVersions(place, existing);
+      versions ??= await readVersions(address, existing);
       // A secret that went on to another place has not been removed, and may have a newer value there.
       const laterIds = new Set<string>();
       for (const [i, source] of versions.entries()) {
-        if (source.name !== place.name || source.pillarenv !== place.pillarenv) return undefined;
+        if (source.name !== address.name || source.pillarenv !== address.pillarenv) return undefined;
         if (source.purged) return 'purged';
         if (source.op === 'delete') continue;
         const marker = findSecretAtSamePath(source, file, fileMarker);
@@ -72,11 +72,11 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
         if (marker !== undefined && removal !== undefined) {
           liveIds ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => listSecretIds(pillar)));
           if (laterIds.has(getSecretId(marker)) || liveIds.has(getSecretId(marker))) return undefined;
-          const isOurs =
+          const isOwned =
             existing === undefined
               ? await wasOwned(store, estate, file.scope, removal.tick)
               : !(await wasForeign(store, estate, file.scope, source.tick));
-          if (!isOurs) return undefined;
+          if (!isOwned) return undefined;
           const wasApplied = await store.wasApplied(removal.tick);
           const outlivedMinion = await wasDeletedSince(store, file.scope, source.tick);
           return { marker, source, removal, newestTick: versions[0]?.tick ?? 0, wasApplied, outlivedMinion };

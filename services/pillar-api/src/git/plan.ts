@@ -50,7 +50,7 @@ import type { RecordWithLine } from './read-files.ts';
 import { buildPlanReport } from './report.ts';
 import { findRequiredPermissions, predictApprovals } from './required-permissions.ts';
 import { createMoveSuggester } from './suggest-move.ts';
-import { createSupplierSearch } from './suppliers.ts';
+import { createSupplierFinder } from './suppliers.ts';
 
 export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> & {
   estate: Estate;
@@ -97,7 +97,7 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
   // Moving a collection can put one repository's tree under another's.
   if (repository)
     assertNoOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
-  const problems = [...findStale(estate, options), ...findDuplicates(options.records)];
+  const problems = [...checkStaleness(estate, options), ...findDuplicates(options.records)];
   const applier = getApplier(options);
   const warnings: MergeWarning[] = [];
   const comparison = startComparison(deps, options, estate, { problems, warnings, applier });
@@ -183,7 +183,7 @@ function startComparison(
       canDecrypt: actor.request?.principal.access.estateWide.has('secret:reveal') === true,
     },
     searchPastSecrets: createPastSecretSearch(store, estate),
-    findSupplier: createSupplierSearch(store),
+    findSupplier: createSupplierFinder(store),
     findOfferedSecret: createOfferedSecretFinder(store, estate, deps.canStillWrite),
     suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
@@ -241,16 +241,16 @@ function createPlanningContext(
     getMaster: async (id) => estate.masters.get(id),
     getMinion: async (master, id) => estate.minions.get(formatMinionKey({ master, id })),
   });
-  let byEnv: Map<string, PillarRecord> | undefined;
+  let pillarsByKey: Map<string, PillarRecord> | undefined;
   const findPillar: EstateStore['findPillar'] = async (tgtType, tgtId, name, pillarenv) => {
-    byEnv ??= new Map(
+    pillarsByKey ??= new Map(
       [...estate.pillars.values()].map(({ pillar }) => [`${pillar.pillarenv}\n${pillar.name}`, pillar]),
     );
     // A directive is checked against its technique in `base`, even if this repository does not own `base`.
     const isForeign = pillarenv === 'base' && !estate.isOwned({ kind: 'env', id: pillarenv });
     return isForeign
       ? await store.findPillar(tgtType, tgtId, name, pillarenv)
-      : byEnv.get(`${pillarenv}\n${name}`);
+      : pillarsByKey.get(`${pillarenv}\n${name}`);
   };
   const check = async (record: RecordChange) => {
     warnings.push(...(await checkRecord({ door: 'git', actor, principal, findPillar }, record)));
@@ -266,7 +266,7 @@ function createPlanningContext(
   };
 }
 
-function findStale({ clock }: OwnedEstate, { head, repository }: FilesPlanOptions): PlanProblem[] {
+function checkStaleness({ clock }: OwnedEstate, { head, repository }: FilesPlanOptions): PlanProblem[] {
   const toStaleProblems = (detail: string): PlanProblem[] => [{ code: 'stale', detail }];
   if (head.seen > clock.tick)
     return toStaleProblems(

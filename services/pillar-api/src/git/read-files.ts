@@ -16,7 +16,7 @@ export type UploadedFiles = { head: FilesHeader; readRest(): Promise<RecordWithL
 
 /** @throws ColonnadeError `unprocessable` | `too_large`, as does `readRest` */
 export async function openUploadedFiles(stream: AsyncIterable<Uint8Array>): Promise<UploadedFiles> {
-  const entries = readValid(limitSize(stream));
+  const entries = readValidRecords(limitSize(stream));
   const { value: first } = await entries.next();
   if (first?.record.kind !== 'head') throw createInvalidBodyError('the first record must have kind "head"');
   const head = first.record;
@@ -37,7 +37,7 @@ export async function openUploadedFiles(stream: AsyncIterable<Uint8Array>): Prom
   };
 }
 
-async function* readValid(
+async function* readValidRecords(
   stream: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<RecordWithLine<FileRecord | FilesHeader>, undefined> {
   for await (const result of readRecords(stream, 'json', zFileRecord)) {

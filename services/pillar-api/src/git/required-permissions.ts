@@ -14,8 +14,8 @@ import { describeSecretLocation } from './secret-origins.ts';
 
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
 
-const MAX_NEEDS = 20;
-const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
+const MAX_LISTED_PERMISSIONS = 20;
+const ELEVATED_PERMISSIONS: readonly [Permission, (denial: Error) => string][] = [
   ['pillar:salt-control', () => ' controls Salt, so it needs the permission pillar:salt-control'],
   ['secret:reveal', ({ message }) => `: ${message}`],
 ];
@@ -41,13 +41,13 @@ export async function findRequiredPermissions(
 
   const editor = toEditorPrincipal(applier);
   for (const { scope, pillar, planned, assembly } of differences) {
-    if (pillar === undefined || needs.length >= MAX_NEEDS) continue;
+    if (pillar === undefined || needs.length >= MAX_LISTED_PERMISSIONS) continue;
     const record = { ...toRecordChange(planned), isRestored: false, deferred: assembly?.move?.step };
     const findDenialFor = (principal: Principal) =>
       findDenial(() => authorizeRecordChange(deps, principal, 'git', record));
     if ((await findDenialFor(editor)) === undefined) continue;
     const location = describeSecretLocation({ scope, name: pillar.name }, []);
-    for (const [permission, explain] of BEYOND_EDITOR) {
+    for (const [permission, explain] of ELEVATED_PERMISSIONS) {
       const otherPermissions = PERMISSIONS.filter((other) => other !== permission);
       const denial = await findDenialFor(withPermissions(editor, otherPermissions));
       if (denial === undefined) continue;

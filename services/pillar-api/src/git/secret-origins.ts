@@ -31,7 +31,7 @@ import {
 type File = FileRecordByKind<'pillar'>;
 
 /** `existing` is the stored pillar that the file continues, which is somewhere else if it is being moved. */
-export type PillarPlanRequest = { file: File; place: PillarAddress; existing: PillarRecord | undefined };
+export type PillarPlanRequest = { file: File; address: PillarAddress; existing: PillarRecord | undefined };
 
 const NEW_SECRET_HINT =
   'To add a secret, use !generate, or propose it with "colonnade pillar set --secret --for-git" and copy the !sealed line that it prints';
@@ -44,9 +44,9 @@ export async function findSecretOrigins(
   comparison: ComparisonContext,
   request: PillarPlanRequest,
 ): Promise<SecretOrigin[]> {
-  const { file, place, existing } = request;
+  const { file, address, existing } = request;
   const isMoved = comparison.moves.pillars.has(toScopedPillarKey(file.scope, file.name));
-  const findPast = isMoved ? undefined : comparison.searchPastSecrets(file, place, existing);
+  const findPast = isMoved ? undefined : comparison.searchPastSecrets(file, address, existing);
   const origins: SecretOrigin[] = [];
   for (const fileMarker of listSecretMarkers(file.form)) {
     checkMarker(fileMarker);
@@ -57,9 +57,9 @@ export async function findSecretOrigins(
     const past = origin === undefined ? await findPast?.(fileMarker) : undefined;
     if (origin !== undefined) origins.push(origin);
     else if (typeof past === 'object')
-      origins.push(...(await restore(comparison, request, { at: fileMarker, ...past })));
+      origins.push(...(await planRestore(comparison, request, { at: fileMarker, ...past })));
     else if (fileMarker.tag !== '!generate')
-      throw explainMissing(comparison, file, fileMarker, past === 'purged');
+      throw createMissingSecretError(comparison, file, fileMarker, past === 'purged');
   }
   return origins;
 }
@@ -122,11 +122,13 @@ function findMoved(
 
 async function findOffered(
   { findOfferedSecret }: ComparisonContext,
-  { file, place, existing }: PillarPlanRequest,
+  { file, address, existing }: PillarPlanRequest,
   fileMarker: FoundMarker,
 ): Promise<SecretOrigin | undefined> {
   const offered =
-    fileMarker.tag === '!sealed' ? await findOfferedSecret(place, getSecretId(fileMarker.marker)) : undefined;
+    fileMarker.tag === '!sealed'
+      ? await findOfferedSecret(address, getSecretId(fileMarker.marker))
+      : undefined;
   if (offered === undefined) return undefined;
   const { proposal, author: supplier, source, base, newPid } = offered;
   const author = supplier.tokens[0].sub;
@@ -153,7 +155,7 @@ async function findOffered(
   return { op: 'take', at: fileMarker, marker: fileMarker.marker, source, detail, supplier, newPid };
 }
 
-async function restore(
+async function planRestore(
   { head, baseline, notes, findSupplier }: ComparisonContext,
   { file, existing }: PillarPlanRequest,
   past: PastSecret & { at: FoundMarker },
@@ -204,7 +206,7 @@ async function restore(
   );
 }
 
-function explainMissing(
+function createMissingSecretError(
   { suggester }: ComparisonContext,
   file: File,
   fileMarker: FoundMarker,

@@ -37,11 +37,11 @@ test('a change to one minion is checked without reading the others, and every br
     return { ...view, pages };
   });
   const examine = createBrokenReferenceCheck(store, createReferenceCache(store));
-  const titleAfter = async (...mutations: Mutation[]) => {
+  const getTitleAfter = async (...mutations: Mutation[]) => {
     await store.write({ mutations, events: [], by: 'ann', atMs: 0 });
     return (await examine())[0]?.problem?.title;
   };
-  const healthy = await titleAfter(
+  const healthy = await getTitleAfter(
     {
       kind: 'master.put',
       expect: 'absent',
@@ -60,30 +60,30 @@ test('a change to one minion is checked without reading the others, and every br
   );
   assert.deepEqual([healthy, fullScans], [undefined, 1]);
   assert.equal(
-    await titleAfter(createReference(minionTarget('a', 'm'), 'own', 'db'), putMinion('b', [])),
+    await getTitleAfter(createReference(minionTarget('a', 'm'), 'own', 'db'), putMinion('b', [])),
     undefined,
   );
   assert.equal(fullScans, 1);
 
   assert.equal(
-    await titleAfter(createReference(minionTarget('a', 'm'), 'bad', 'gone')),
+    await getTitleAfter(createReference(minionTarget('a', 'm'), 'bad', 'gone')),
     'References are broken for 1 minion',
   );
-  assert.equal(await titleAfter(putMinion('b', [])), 'References are broken for 1 minion');
-  assert.equal(await titleAfter(remove('bad')), undefined);
-  assert.equal(await titleAfter(putMinion('b', ['idle'])), 'References are broken for 1 minion');
-  assert.equal(await titleAfter(putMinion('b', [])), undefined);
+  assert.equal(await getTitleAfter(putMinion('b', [])), 'References are broken for 1 minion');
+  assert.equal(await getTitleAfter(remove('bad')), undefined);
+  assert.equal(await getTitleAfter(putMinion('b', ['idle'])), 'References are broken for 1 minion');
+  assert.equal(await getTitleAfter(putMinion('b', [])), undefined);
   assert.equal(
-    await titleAfter(remove('unused'), putMinion('b', ['idle']), putMinion('c', [], 'absent')),
+    await getTitleAfter(remove('unused'), putMinion('b', ['idle']), putMinion('c', [], 'absent')),
     undefined,
   );
   assert.equal(
-    await titleAfter({ kind: 'minion.delete', master: 'm', id: 'c', expect: undefined }),
+    await getTitleAfter({ kind: 'minion.delete', master: 'm', id: 'c', expect: undefined }),
     undefined,
   );
   // A collection's broken pillar shows up only through its members.
   const collectionReference = createReference(collectionTarget('idle', 'ann'), 'used', 'gone');
-  assert.equal(await titleAfter(collectionReference), 'References are broken for 1 minion');
-  assert.equal(await titleAfter(remove('used')), undefined);
-  assert.equal(await titleAfter(remove('db')), 'References are broken for 2 minions');
+  assert.equal(await getTitleAfter(collectionReference), 'References are broken for 1 minion');
+  assert.equal(await getTitleAfter(remove('used')), undefined);
+  assert.equal(await getTitleAfter(remove('db')), 'References are broken for 2 minions');
 });

@@ -1,7 +1,7 @@
 import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { isAllowedOrigin } from '../subscriptions/webhook.ts';
-import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
+import { isWebhookPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
 
 /**
  * Reports a webhook that is not receiving events. Only admins may see its URL and errors, so the problem includes
@@ -30,7 +30,7 @@ export function checkWebhookDelivery(
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
   const { failingMs, waitMs } = HEALTH_CHECKS.webhook.limits;
-  if (isPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
+  if (isWebhookPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
     return toFindings(
       `is paused until ${toIsoTime(pausedUntilMs)}`,
       `Run ${getCommand} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,

@@ -122,9 +122,9 @@ test('while the exchange is missing or unreachable, every event since a subscrip
     ['nats://exchange', 'The exchange is unreachable'],
   ]) {
     const deps = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberCheckDeps;
-    const { findings, reached } = await examineSubscribers(deps, new Map());
-    const positions = reached.map(({ reader, handledUntil }) => [reader, handledUntil()]);
-    assert.deepEqual([listTitles(findings), positions], [[title], [['the exchange', 5]]]);
+    const { findings, positions } = await examineSubscribers(deps, new Map());
+    const actualPositions = positions.map(({ reader, handledUntil }) => [reader, handledUntil()]);
+    assert.deepEqual([listTitles(findings), actualPositions], [[title], [['the exchange', 5]]]);
   }
 });
 

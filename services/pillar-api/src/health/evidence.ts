@@ -15,9 +15,9 @@ import {
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { ValueGenerator } from '../generated-values/generator.ts';
-import { watchMasterSizes } from '../minions/counts.ts';
+import { createMasterSizeCounter } from '../minions/counts.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
-import { watchSilence } from '../minions/states/silence.ts';
+import { createSilenceTracker } from '../minions/states/silence.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';
 import { fetchHookEvidence } from './hook-problems.ts';
@@ -57,7 +57,7 @@ const NO_SURVEY: BusSurvey = {
   vitalsWindowMs: 0,
   streams: [],
   consumers: [],
-  storageFault: undefined,
+  storageFailure: undefined,
   notes: { lastBackup: undefined, certificates: [], placement: [], minimums: {} },
 };
 const createInboxTracker = () => new Map<string, number>();
@@ -78,8 +78,8 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
         failures.set(subject, subject in OUTAGES ? outage : buildUnknownFinding(subject, detail));
     });
   const survey = await tryRead('NATS', getOrCreate(createCachedSurvey)());
-  const { services, vitals, notes, storageFault } = survey ?? NO_SURVEY;
-  const intactSurvey = storageFault === undefined ? survey : undefined;
+  const { services, vitals, notes, storageFailure } = survey ?? NO_SURVEY;
+  const intactSurvey = storageFailure === undefined ? survey : undefined;
   const { streams, consumers } = intactSurvey ?? NO_SURVEY;
   const pinged = services.map(({ name }) => name);
   const ifRunning = (service: string) => (pinged.includes(service) ? intactSurvey : undefined);
@@ -88,8 +88,8 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
     tryRead('The store', store.readOutbox(1)),
     tryRead(
       'The store',
-      getOrCreate(watchSilence)(classifyReportReception(survey ?? NO_SURVEY, gap))
-        .then(getOrCreate(watchMasterSizes))
+      getOrCreate(createSilenceTracker)(classifyReportReception(survey ?? NO_SURVEY, gap))
+        .then(getOrCreate(createMasterSizeCounter))
         .then((sizes) => readFleet(store, sizes, gap)),
     ),
     tryRead('The store', examineSubscribers(sources, getOrCreate(createInboxTracker))),
@@ -98,7 +98,7 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
     ifRunning('hook-runner') && tryRead('hook-runner', fetchHookEvidence(bus, call)),
     intactSurvey && tryRead("the readers' oldest messages", readBacklogs(bus, intactSurvey)),
   ]);
-  const inboxes = subscribers?.reached ?? [];
+  const inboxes = subscribers?.positions ?? [];
   const unhandled =
     intactSurvey && (await tryRead('the waiting events', estimateUnhandledBytes(bus, intactSurvey, inboxes)));
   // This process answers too, so no vitals at all means that NATS did not pass the request on.
@@ -126,9 +126,9 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
   };
 }
 
-export function checkStreamStorage({ storageFault }: HealthEvidence): HealthFinding[] {
-  if (storageFault === undefined) return [];
-  const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
+export function checkStreamStorage({ storageFailure }: HealthEvidence): HealthFinding[] {
+  if (storageFailure === undefined) return [];
+  const detail = `${storageFailure}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
   return [buildUnresponsiveFinding('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
 }
 

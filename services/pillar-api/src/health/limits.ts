@@ -7,7 +7,7 @@ import { toIsoTime } from '../estate/view-fields.ts';
 import { hasExpired, readCredentials } from '../identity/credentials.ts';
 import type { HealthEvidence } from './evidence.ts';
 
-type LimitUsage = { holder: string; things: string; count: number; limit: number; advice: string };
+type LimitUsage = { owner: string; unit: string; count: number; limit: number; advice: string };
 
 const WARN_SHARE = 0.8;
 
@@ -25,9 +25,9 @@ export const limitUsageCheck: RunnableHealthCheck<HealthEvidence> = {
     usages.push(await measureSchemas(evidence), await measureSignIns(evidence), measureKmsState(evidence));
     return usages
       .filter(({ count, limit }) => count >= WARN_SHARE * limit)
-      .map(({ holder, things, count, limit, advice }) => ({
-        about: `${things} of ${holder}`,
-        warning: `The ${holder} has ${count} of its ${limit} ${things}. ${advice}`,
+      .map(({ owner, unit, count, limit, advice }) => ({
+        about: `${unit} of ${owner}`,
+        warning: `The ${owner} has ${count} of its ${limit} ${unit}. ${advice}`,
       }));
   },
 };
@@ -43,7 +43,7 @@ function measureMinions(
   const count = fleet?.sizes.get(id);
   if (onUnknownMinion === 'refuse' || count === undefined) return [];
   const advice = `At the limit, new hosts get no pillar. ${describeMinionLimitFix(id)}`;
-  return [{ holder: `master ${id}`, things: 'minions', count, limit: config.minionsPerMaster, advice }];
+  return [{ owner: `master ${id}`, unit: 'minions', count, limit: config.minionsPerMaster, advice }];
 }
 
 async function measureTokens({ store }: HealthEvidence, master: MasterRecord): Promise<LimitUsage[]> {
@@ -51,7 +51,7 @@ async function measureTokens({ store }: HealthEvidence, master: MasterRecord): P
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
   const count = (await readCredentials(store, master.tokenIds)).filter((token) => !hasExpired(token)).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
-  return [{ holder: `master ${master.id}`, things: 'tokens', count, limit, advice }];
+  return [{ owner: `master ${master.id}`, unit: 'tokens', count, limit, advice }];
 }
 
 async function measureEnrollments(
@@ -67,13 +67,13 @@ async function measureEnrollments(
   const advice = idlest
     ? `One was last used over HTTP at ${toIsoTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
     : `List them with "colonnade service get ${id}", and delete those of retired hosts with "colonnade service unenrol".`;
-  return [{ holder: `service ${id}`, things: 'enrollments', count: valid.length, limit, advice }];
+  return [{ owner: `service ${id}`, unit: 'enrollments', count: valid.length, limit, advice }];
 }
 
 async function measureSchemas({ store }: HealthEvidence): Promise<LimitUsage> {
   const advice = 'Delete those that you no longer need with "colonnade schema delete".';
   const count = await store.countSchemas();
-  return { holder: 'estate', things: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
+  return { owner: 'estate', unit: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
 }
 
 async function measureSignIns({ store }: HealthEvidence): Promise<LimitUsage> {
@@ -81,15 +81,15 @@ async function measureSignIns({ store }: HealthEvidence): Promise<LimitUsage> {
     (token) => isSignIn(token) && isTokenLive(token, Date.now()),
   ).length;
   const advice = 'Have CI jobs end with "colonnade logout", or lower life_s in the sign-in file.';
-  return { holder: 'installation', things: 'sign-ins', count, limit: LIMITS.signIns, advice };
+  return { owner: 'installation', unit: 'sign-ins', count, limit: LIMITS.signIns, advice };
 }
 
 /** The stream holds one snapshot in base64, which reaches its own limit long before the stream is full. */
 function measureKmsState({ streams }: HealthEvidence): LimitUsage {
   const bytes = 0.75 * (streams.find(({ name }) => name === KMS_STATE_STREAM)?.bytes ?? 0);
   return {
-    holder: 'state of crypto-kms',
-    things: 'KiB',
+    owner: 'state of crypto-kms',
+    unit: 'KiB',
     count: Math.round(bytes / 1024),
     limit: LIMITS.kmsStateBytes / 1024,
     advice:

@@ -25,11 +25,11 @@ export function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): Health
     const { hosts } = parseMasterHosts(reports[index]);
     if (hosts.length > 0 && hosts.every(({ atMs }) => atMs > refusal.at_ms)) return [];
     // Another merger, with its own clock, may have served the master.
-    return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? describeRefusal(refusal) : [];
+    return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? toLockoutFinding(refusal) : [];
   });
 }
 
-function describeRefusal({ master, kind, at_ms }: RedisRefusal): HealthFinding {
+function toLockoutFinding({ master, kind, at_ms }: RedisRefusal): HealthFinding {
   const user = masterRedisUser(master);
   const { urgency, title, fix } =
     kind === 'password'

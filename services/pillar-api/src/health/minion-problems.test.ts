@@ -5,7 +5,7 @@ import { runHealthChecks } from '@colonnade/bus/health-checks';
 import type { MinionFailureKind, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { watchMasterSizes } from '../minions/counts.ts';
+import { createMasterSizeCounter } from '../minions/counts.ts';
 import type { EvidenceGap } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
 import { ALL_CHECKS } from './all-checks.ts';
@@ -44,7 +44,7 @@ async function start() {
     refusals = [] as RedisRefusal[],
   } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
-    const fleet = await readFleet(store, await watchMasterSizes({ store })(), gap, nowMs);
+    const fleet = await readFleet(store, await createMasterSizeCounter({ store })(), gap, nowMs);
     const config = { masterSilenceS: silenceHours * 3600 };
     const evidence = {
       store,

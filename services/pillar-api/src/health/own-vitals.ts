@@ -7,7 +7,7 @@ import type { PillarApiConfig } from '../config.ts';
 /** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
 export function createOwnVitalsReader(
   config: PillarApiConfig,
-  estate: Pick<EstateStore, 'listMembers'>,
+  estateStore: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
   getLastPass: () => ServiceVitals['generated'],
 ): () => Promise<ServiceVitals> {
@@ -26,7 +26,7 @@ export function createOwnVitalsReader(
     api_role: config.apiRole,
     requests: await countRequests(),
     generated: getLastPass(),
-    members: (estate.listMembers?.() ?? []).map((member) => ({ kind: 'MongoDB', ...member })),
+    members: (estateStore.listMembers?.() ?? []).map((member) => ({ kind: 'MongoDB', ...member })),
   });
 }
 

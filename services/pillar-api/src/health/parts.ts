@@ -4,10 +4,10 @@ import type { HealthExamination } from './examine.ts';
 
 type PartEvidence = Pick<HealthPart, 'state' | 'note' | 'count'>;
 
-const unknown = (note: string): PartEvidence => ({ state: 'unknown', note });
-const NO_NATS = unknown('NATS is unreachable, so there is no report.');
-const NO_STREAMS = unknown("NATS's streams cannot be read.");
-const NO_STORE = unknown('The store is unreachable.');
+const unknownState = (note: string): PartEvidence => ({ state: 'unknown', note });
+const NO_NATS = unknownState('NATS is unreachable, so there is no report.');
+const NO_STREAMS = unknownState("NATS's streams cannot be read.");
+const NO_STORE = unknownState('The store is unreachable.');
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 
 /** Gives each part a state, from its problems and from the evidence that it works. */
@@ -56,14 +56,14 @@ function observeService(service: PartName, { survey, findings, optional }: Healt
   const reports = survey.vitals.filter(
     (report) => report.service === service && report.hook_runner?.role !== 'standby',
   );
-  if (reports.length < processes.length) return unknown('It answers pings, but sent no report.');
+  if (reports.length < processes.length) return unknownState('It answers pings, but sent no report.');
   const count = getActivityCount(service, survey);
   const unready = new Set(reports.flatMap((report) => report.unready ?? []).map(({ check }) => check));
   if (unready.size > 0)
     return { state: 'warning', note: `It is not ready. Failing checks: ${[...unready].join(', ')}.`, count };
   const isUnchecked = findings.some(({ lacks = [] }) => lacks.some((lackedPart) => lackedPart === service));
   return isUnchecked
-    ? unknown('It answers pings, but its work cannot be checked.')
+    ? unknownState('It answers pings, but its work cannot be checked.')
     : { state: 'working', count };
 }
 
@@ -85,19 +85,19 @@ function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined
 
 function observeNats(survey: BusSurvey | undefined): PartEvidence {
   if (survey === undefined) return { state: 'down' };
-  if (survey.storageFault !== undefined) return NO_STREAMS;
+  if (survey.storageFailure !== undefined) return NO_STREAMS;
   return { state: 'working', count: sum(survey.streams.map(({ lastSeq }) => lastSeq)) };
 }
 
 /** Only the mergers talk to Redis, so their reports are the only evidence. */
 function observeRedis(survey: BusSurvey | undefined): PartEvidence {
   const mergers = survey?.vitals.filter(({ service }) => service === 'pillar-merger') ?? [];
-  if (mergers.length === 0) return unknown('Only pillar-merger can see Redis, and it sent no report.');
+  if (mergers.length === 0) return unknownState('Only pillar-merger can see Redis, and it sent no report.');
   const isWorking = mergers.some(
     ({ bridge_fault, unready = [] }) =>
       bridge_fault === undefined && !unready.some(({ check }) => check === 'bridge'),
   );
-  return isWorking ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
+  return isWorking ? { state: 'working' } : unknownState('The bridge of pillar-merger is not ready.');
 }
 
 function observeExchange({ config, fleet, findings }: HealthExamination): PartEvidence {
@@ -109,19 +109,19 @@ function observeExchange({ config, fleet, findings }: HealthExamination): PartEv
 function observeMasters({ fleet }: HealthExamination, redis: PartEvidence): PartEvidence {
   if (fleet === undefined) return NO_STORE;
   if (fleet.masters.length === 0) return { state: 'absent' };
-  if (!fleet.counts.last_served_at) return unknown('No master has received a pillar yet.');
+  if (!fleet.counts.last_served_at) return unknownState('No master has received a pillar yet.');
   return redis.state === 'working'
     ? { state: 'working' }
-    : unknown('Their requests may not reach pillar-merger.');
+    : unknownState('Their requests may not reach pillar-merger.');
 }
 
 function observeBackend(backend: 'file' | 'webhook', survey: BusSurvey | undefined): PartEvidence {
   if (survey === undefined) return NO_NATS;
-  if (survey.storageFault !== undefined) return NO_STREAMS;
+  if (survey.storageFailure !== undefined) return NO_STREAMS;
   const reader = survey.consumers.find(({ stream, name }) => stream === AUDIT_STREAM && name === backend);
   if (reader === undefined) return { state: 'absent' };
   const sinks = survey.vitals.filter(({ service }) => service === 'audit-sink');
-  if (sinks.length === 0) return unknown('Only audit-sink can see it, and it sent no report.');
+  if (sinks.length === 0) return unknownState('Only audit-sink can see it, and it sent no report.');
   // The webhook's position proves nothing, because it also advances past the records that were skipped.
   const count =
     backend === 'file' ? reader.handledSeq : sumIfKnown(sinks.map((sink) => sink.webhook_records));
@@ -129,8 +129,8 @@ function observeBackend(backend: 'file' | 'webhook', survey: BusSurvey | undefin
     .flatMap(({ flows = [] }) => flows)
     .find(({ name, about }) => name === 'audit_backend' && about === backend)?.failures;
   if (failures) return { state: 'warning', note: `Last error: ${failures.error}`, count };
-  if (count === undefined) return unknown('This version of audit-sink does not count its deliveries.');
+  if (count === undefined) return unknownState('This version of audit-sink does not count its deliveries.');
   return count > 0
     ? { state: 'working', count }
-    : unknown('It has accepted no record since audit-sink started.');
+    : unknownState('It has accepted no record since audit-sink started.');
 }

@@ -14,12 +14,12 @@ export async function checkSilentMasters({ store, fleet, config }: HealthEvidenc
     const sinceMs = reports[index]?.servedAtMs ?? reports[index]?.seenAtMs ?? nowMs;
     if (nowMs - sinceMs < 1000 * config.masterSilenceS) continue;
     if (await store.hasMinion({ masters: [master], inEach: [] }))
-      findings.push(describeSilence(master, sinceMs));
+      findings.push(toSilenceFinding(master, sinceMs));
   }
   return findings;
 }
 
-function describeSilence(master: string, sinceMs: number): HealthFinding {
+function toSilenceFinding(master: string, sinceMs: number): HealthFinding {
   const title = `The master ${master} has not received a pillar since ${toIsoTime(sinceMs)}`;
   const detail =
     'It has stopped asking, or is being refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and check the log of pillar-merger. If the master is just idle, raise MASTER_SILENCE_S.';

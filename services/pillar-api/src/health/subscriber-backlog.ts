@@ -15,7 +15,9 @@ export const subscriberBacklogCheck: RunnableHealthCheck<HealthEvidence> = {
   async run({ bus, streams, subscribers, unhandled }) {
     const stream = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
     if (stream === undefined || (unhandled?.bytes ?? 0) / stream.maxBytes < WARNING_RATIO) return [];
-    const slowestFirst = (subscribers?.reached ?? []).toSorted((a, b) => a.handledUntil() - b.handledUntil());
+    const slowestFirst = (subscribers?.positions ?? []).toSorted(
+      (a, b) => a.handledUntil() - b.handledUntil(),
+    );
     const findings = slowestFirst
       .slice(0, MAX_MEASURED_SUBSCRIBERS)
       .map(async ({ subscriber, handledUntil }) => {

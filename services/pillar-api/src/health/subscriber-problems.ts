@@ -25,7 +25,7 @@ export type SubscriberCheckDeps = {
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
-type SubscriberHealth = { findings: HealthFinding[]; reached: ReaderPosition[] };
+type SubscriberHealth = { findings: HealthFinding[]; positions: ReaderPosition[] };
 type InboxUsage = Awaited<ReturnType<Inbox['readUsage']>>;
 
 const NO_EXCHANGE = buildUnresponsiveFinding(
@@ -52,12 +52,12 @@ export async function examineSubscribers(
   const subscribers = [...(await readSubscribers(store)).values()];
   const positions = subscribers.map((subscriber) => assumeStartPosition(subscriber, 'the exchange'));
   if (config.exchangeUrl === undefined)
-    return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached: positions };
+    return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], positions };
   const exchange = await subscriptions.ping().then(
     () => subscriptions.getDeliveryDeps()?.exchange,
     () => undefined,
   );
-  if (exchange === undefined) return { findings: [UNREACHABLE_EXCHANGE], reached: positions };
+  if (exchange === undefined) return { findings: [UNREACHABLE_EXCHANGE], positions };
   const missing = new Set<string>();
   const inspections = subscribers.map(async (subscriber): Promise<SubscriberHealth> => {
     const positions = [assumeStartPosition(subscriber, `the inbox of ${subscriber.service}`)];
@@ -65,13 +65,12 @@ export async function examineSubscribers(
       const result = await examineInbox(subscriber, exchange.getInbox(subscriber.service), config);
       if (result !== undefined) return result;
     } catch (error) {
-      if (!isNotFound(error))
-        return { reached: positions, findings: [toUnreadableFinding(subscriber, error)] };
+      if (!isNotFound(error)) return { positions, findings: [toUnreadableFinding(subscriber, error)] };
     }
     missing.add(subscriber.id);
     const sinceMs = missingSince.get(subscriber.id) ?? performance.now();
     missingSince.set(subscriber.id, sinceMs);
-    return { reached: positions, findings: checkMissingInbox(subscriber, performance.now() - sinceMs) };
+    return { positions, findings: checkMissingInbox(subscriber, performance.now() - sinceMs) };
   });
   const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
@@ -83,7 +82,7 @@ export async function examineSubscribers(
   );
   return {
     findings: [...results.flatMap(({ findings }) => findings), ...replicaFindings],
-    reached: results.flatMap(({ reached }) => reached),
+    positions: results.flatMap(({ positions }) => positions),
   };
 }
 
@@ -142,7 +141,7 @@ async function examineInbox(
       ...webhookFindings,
       ...backlogFindings,
     ],
-    reached: wants.events.some((pattern) => pattern.includes(':')) ? [readerPosition] : [],
+    positions: wants.events.some((pattern) => pattern.includes(':')) ? [readerPosition] : [],
   };
 }
 

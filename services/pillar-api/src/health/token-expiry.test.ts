@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000;
 
 test('the metric lists long-lived tokens that expire soon, until they are deleted', async () => {
   const nowMs = Math.floor(Date.now() / 1000) * 1000;
-  const token = (id: string, from: number, to: number) =>
+  const buildToken = (id: string, from: number, to: number) =>
     ({ id, createdAtMs: nowMs + from * DAY_MS, expiresAtMs: nowMs + to * DAY_MS }) as ApiTokenRecord;
   const metrics = createMetrics('pillar-api');
   const telemetry = createTelemetry({} as Logger, metrics);
@@ -20,7 +20,9 @@ test('the metric lists long-lived tokens that expire soon, until they are delete
     );
     return Array.from(lines, ([, id, seconds]) => [id, Number(seconds) * 1000 - nowMs]);
   };
-  const others = [token('later', -90, 15), token('brief', -1, 1), token('ended', -90, -1)];
-  assert.deepEqual(await readExpiryMetrics([token('soon', -90, 13), ...others]), [['soon', 13 * DAY_MS]]);
+  const others = [buildToken('later', -90, 15), buildToken('brief', -1, 1), buildToken('ended', -90, -1)];
+  assert.deepEqual(await readExpiryMetrics([buildToken('soon', -90, 13), ...others]), [
+    ['soon', 13 * DAY_MS],
+  ]);
   assert.deepEqual(await readExpiryMetrics(others), []);
 });

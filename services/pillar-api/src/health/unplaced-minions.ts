@@ -1,5 +1,5 @@
 import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { watchUnplaced } from '../minions/unplaced.ts';
+import { createUnplacedCheck } from '../minions/unplaced.ts';
 import type { HealthEvidence } from './evidence.ts';
 import { createStoppedMinionFinder, type StoppedMinion } from './stopped-minions.ts';
 
@@ -10,7 +10,7 @@ export const unplacedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
   warnsWhen:
     'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
   async run({ getOrCreate }) {
-    const { warnings = [] } = await getOrCreate(watchUnplaced)();
+    const { warnings = [] } = await getOrCreate(createUnplacedCheck)();
     const causes = Map.groupBy(await getOrCreate(createStoppedMinionFinder)(), describeStop);
     const stops = Array.from(causes, ([cause, minions]) => `${cause}: ${formatMinions(minions)}.`);
     const warning = [...warnings, ...stops.sort()].join(' ');

@@ -1,7 +1,7 @@
 import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { isFromFuture } from '@colonnade/contracts';
 import { parseMasterHosts } from '@colonnade/estate-store';
-import { watchRefreshes } from '../minions/states/lost-refreshes.ts';
+import { createLostRefreshFinder } from '../minions/states/lost-refreshes.ts';
 import type { HealthEvidence } from './evidence.ts';
 
 const OVERDUE_MS = 3_600_000;
@@ -16,7 +16,7 @@ export const unreadRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
     const { incarnation, masters, reports, nowMs } = fleet;
     const findings = [];
     for (const [index, master] of masters.entries()) {
-      const { rows } = await getOrCreate(watchRefreshes)({
+      const { rows } = await getOrCreate(createLostRefreshFinder)({
         incarnation,
         master,
         beforeMs: nowMs - OVERDUE_MS,

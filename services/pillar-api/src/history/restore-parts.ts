@@ -10,21 +10,21 @@ import { planScope, resolveTick, type ScopePlan } from './scope-plan.ts';
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange'>;
 
 /** The start of a part. `since` is the clock of the first preview, or undefined in the first part. */
-export type PartStart = {
+export type RestorePartStart = {
   phase: 'delete' | 'put';
   at: number;
   since: number | undefined;
   after: string | undefined;
 };
 
-export type PartPlan = {
+export type RestorePartPlan = {
   clock: Clock;
   at: number;
   plan: ScopePlan;
   /** All versions that were read, so that a smaller plan can be made from them. */
   marks: readonly VersionMetadata[];
   /** Undefined if this is the last part. */
-  next: Pick<PartStart, 'phase' | 'after'> | undefined;
+  next: Pick<RestorePartStart, 'phase' | 'after'> | undefined;
 };
 
 /** Limits on the number of pillars whose versions are loaded in one store read and in one request. */
@@ -45,13 +45,13 @@ export async function resolveRestoreTick(
   const emptyQuery = { pids: [], at: 0, after: undefined, limit: 1 };
   if (typeof at === 'number') {
     const { clock, historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
-    return resolveTick({ tick: at }, { marks: [], now: clock.tick, nowMs, floor });
+    return resolveTick({ tick: at }, { marks: [], currentTick: clock.tick, nowMs, floor });
   }
   const timeMs = Date.parse(at);
   const { clock, tick } = await store.findScopeChange(pillarenv, { pids, afterMs: timeMs });
   const { historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
   const marks = tick === undefined ? [] : [{ tick, updatedAtMs: timeMs + 1 }];
-  return resolveTick({ timeMs }, { marks, now: clock.tick, nowMs, floor });
+  return resolveTick({ timeMs }, { marks, currentTick: clock.tick, nowMs, floor });
 }
 
 /**
@@ -61,9 +61,9 @@ export async function resolveRestoreTick(
 export async function planRestorePart(
   store: Store,
   pillarenv: string,
-  start: PartStart,
+  start: RestorePartStart,
   { pids, limit }: { pids: readonly string[] | undefined; limit: number },
-): Promise<PartPlan> {
+): Promise<RestorePartPlan> {
   const plan = emptyPlan();
   const scannedMarks: VersionMetadata[] = [];
   let remainingPillars = MAX_PILLARS_PER_PART;
@@ -98,7 +98,7 @@ function assertHistoryAvailable(
 ): void {
   if (page.clock.incarnation !== firstClock.incarnation)
     throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
-  resolveTick({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
+  resolveTick({ tick: at }, { marks: [], currentTick: page.clock.tick, nowMs: 0, floor: page.historyFloor });
 }
 
 /** Takes up to `limit` changes from one phase. Conflicts are reported with the deletions. */
@@ -106,7 +106,7 @@ function takeUpTo(
   limit: number,
   pillarenv: string,
   at: number,
-  phase: PartStart['phase'],
+  phase: RestorePartStart['phase'],
   marks: readonly VersionMetadata[],
 ): { plan: ScopePlan; marks: readonly VersionMetadata[]; isComplete: boolean } {
   const plan = emptyPlan();
@@ -121,7 +121,7 @@ function takeUpTo(
   return { plan, marks: takenMarks, isComplete: true };
 }
 
-function filterByPhase(phase: PartStart['phase'], plan: ScopePlan): ScopePlan {
+function filterByPhase(phase: RestorePartStart['phase'], plan: ScopePlan): ScopePlan {
   return phase === 'delete'
     ? { ...emptyPlan(), delete: plan.delete, conflicts: plan.conflicts }
     : { ...plan, delete: [], conflicts: [] };
@@ -144,12 +144,12 @@ function appendPlan(target: ScopePlan, plan: ScopePlan): void {
 }
 
 /** Serializes the start of a part for use in a cursor. */
-export function formatPartStart({ phase, at, since, after }: PartStart): string {
+export function formatPartStart({ phase, at, since, after }: RestorePartStart): string {
   return [phase, at, since ?? '', after ?? ''].join(':');
 }
 
 /** @throws ColonnadeError `unprocessable` if the cursor belongs to another list */
-export function parsePartStart(text: string): PartStart {
+export function parsePartStart(text: string): RestorePartStart {
   const [, phase, at, since, after] = /^(delete|put):(\d{1,15}):(\d{0,15}):(.*)$/su.exec(text) ?? [];
   if (phase === undefined || after === undefined || after.length > LIMITS.idBytes)
     throw new ColonnadeError(

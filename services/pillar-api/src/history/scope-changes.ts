@@ -14,16 +14,16 @@ import type { Kms } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 import {
   formatPartStart,
-  type PartPlan,
-  type PartStart,
   parsePartStart,
   planRestorePart,
+  type RestorePartPlan,
+  type RestorePartStart,
   resolveRestoreTick,
 } from './restore-parts.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 
-/** `now` is the latest version, which for a deleted pillar is the deletion. */
-export type ScopeChange = { past: PillarVersion; now: PillarVersion };
+/** `current` is the latest version, which for a deleted pillar is the deletion. */
+export type ScopeChange = { past: PillarVersion; current: PillarVersion };
 
 export type ScopeChanges = {
   create: readonly ScopeChange[];
@@ -63,7 +63,7 @@ export async function loadRestorePart(
 ): Promise<RestorePart> {
   const { pillarenv, pids, limit = LIMITS.batchPillars } = request;
   const cursor = decodeCursor(request.cursor);
-  const start: PartStart =
+  const start: RestorePartStart =
     cursor === undefined
       ? {
           phase: 'delete',
@@ -90,7 +90,7 @@ type ResolvedChanges = ScopeChanges & { same: readonly ScopeChange[] };
 function truncateChanges(
   maxBytes: number,
   pillarenv: string,
-  { at, marks }: PartPlan,
+  { at, marks }: RestorePartPlan,
   { same, ...changes }: ResolvedChanges,
 ): { changes: ScopeChanges; last: string | undefined } {
   const sorted = [...changes.create, ...changes.update].sort((a, b) => (a.past.pid < b.past.pid ? -1 : 1));
@@ -125,16 +125,16 @@ async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChan
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
   const readPairs = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
     const past = await read(marks.map((mark) => mark.past));
-    const now = await read(marks.map((mark) => mark.now));
-    return past.map((version, i) => ({ past: version, now: now[i] as PillarVersion }));
+    const current = await read(marks.map((mark) => mark.current));
+    return past.map((version, i) => ({ past: version, current: current[i] as PillarVersion }));
   };
   const updates = await readPairs(plan.update);
   const creations = await readPairs(plan.create);
-  const keepsSecrecy = ({ past, now }: ScopeChange) => isWholeSecret(past) === isWholeSecret(now);
+  const keepsSecrecy = ({ past, current }: ScopeChange) => isWholeSecret(past) === isWholeSecret(current);
   const secrecyConflicts = [...updates, ...creations].filter((change) => !keepsSecrecy(change));
   const update = updates.filter(keepsSecrecy);
-  const isSame = ({ past, now }: ScopeChange) =>
-    past.name === now.name && valuesIdentical(past.value, now.value);
+  const isSame = ({ past, current }: ScopeChange) =>
+    past.name === current.name && valuesIdentical(past.value, current.value);
   const differing = update.filter((change) => !isSame(change));
   const same = update.filter(isSame);
   const create = creations.filter(keepsSecrecy);
@@ -175,11 +175,11 @@ export async function orderScopeChanges(
   const waiting = new Map([...changes.update, ...changes.create].map((change) => [change.past.pid, change]));
   const seen = new Set([...waiting.keys(), ...changes.remove.map(({ pid }) => pid)]);
   const ordered: ScopeChange[] = [];
-  const place = async (change: ScopeChange): Promise<void> => {
-    const { past, now } = change;
+  const addInOrder = async (change: ScopeChange): Promise<void> => {
+    const { past, current } = change;
     waiting.delete(past.pid);
-    if (seen.size > MAX_TRANSACTION_PILLARS) throw tooManySwapsError();
-    const needsName = now.op === 'delete' || past.name !== now.name;
+    if (seen.size > MAX_TRANSACTION_PILLARS) throw createTooManySwapsError();
+    const needsName = current.op === 'delete' || past.name !== current.name;
     const holder = needsName
       ? await deps.store.findPillar(past.tgtType, past.tgtId, past.name, past.pillarenv)
       : undefined;
@@ -188,16 +188,16 @@ export async function orderScopeChanges(
         waiting.get(holder.pid) ??
         (seen.has(holder.pid) ? undefined : await findPillarChange(deps, target, holder.pid));
       seen.add(holder.pid);
-      if (blockingChange !== undefined) await place(blockingChange);
+      if (blockingChange !== undefined) await addInOrder(blockingChange);
     }
     ordered.push(change);
-    if (ordered.length > MAX_TRANSACTION_PILLARS) throw tooManySwapsError();
+    if (ordered.length > MAX_TRANSACTION_PILLARS) throw createTooManySwapsError();
   };
-  for (const change of [...waiting.values()]) if (waiting.has(change.past.pid)) await place(change);
+  for (const change of [...waiting.values()]) if (waiting.has(change.past.pid)) await addInOrder(change);
   return ordered;
 }
 
-function tooManySwapsError(): ColonnadeError {
+function createTooManySwapsError(): ColonnadeError {
   const reason = `over ${MAX_TRANSACTION_PILLARS} pillars have swapped names, which is too many to restore in one transaction`;
   return new ColonnadeError('unprocessable', `${reason}: rename some of them first`);
 }

@@ -4,7 +4,7 @@ import type { VersionMetadata } from '@colonnade/estate-store';
 import { planScope, resolveTick } from './scope-plan.ts';
 
 type Draft = Partial<VersionMetadata> & Pick<VersionMetadata, 'op' | 'tick'>;
-const history = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
+const buildHistory = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
   versions.map((version) => ({
     pid,
     name: pid,
@@ -20,8 +20,8 @@ const history = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
 const summarizePlan = (tick: number, ...marks: VersionMetadata[][]) => {
   const plan = planScope('base', tick, marks.flat());
   return {
-    create: plan.create.map(({ past, now }) => [past.pid, past.tick, now.tick]),
-    update: plan.update.map(({ past, now }) => [past.pid, past.tick, now.tick]),
+    create: plan.create.map(({ past, current }) => [past.pid, past.tick, current.tick]),
+    update: plan.update.map(({ past, current }) => [past.pid, past.tick, current.tick]),
     delete: plan.delete.map(({ pid, tick: versionTick }) => [pid, versionTick]),
     unchanged: plan.unchanged,
     conflicts: plan.conflicts.map(({ pid, reason }) => [pid, reason]),
@@ -32,13 +32,13 @@ const emptyPlan = { create: [], update: [], delete: [], unchanged: 0, conflicts:
 
 test('recreates deleted pillars, reverts changed ones and deletes new ones', () => {
   const marks = [
-    history('deleted', { op: 'create', tick: 1 }, { op: 'delete', tick: 7 }),
-    history('changed', { op: 'create', tick: 2 }, { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
-    history('made', { op: 'create', tick: 6 }),
-    history('same', { op: 'create', tick: 3 }),
-    history('between', { op: 'create', tick: 6 }, { op: 'delete', tick: 9 }),
-    history('before', { op: 'create', tick: 1 }, { op: 'delete', tick: 2 }),
-    history('again', { op: 'create', tick: 1 }, { op: 'delete', tick: 3 }, { op: 'restore', tick: 9 }),
+    buildHistory('deleted', { op: 'create', tick: 1 }, { op: 'delete', tick: 7 }),
+    buildHistory('changed', { op: 'create', tick: 2 }, { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
+    buildHistory('made', { op: 'create', tick: 6 }),
+    buildHistory('same', { op: 'create', tick: 3 }),
+    buildHistory('between', { op: 'create', tick: 6 }, { op: 'delete', tick: 9 }),
+    buildHistory('before', { op: 'create', tick: 1 }, { op: 'delete', tick: 2 }),
+    buildHistory('again', { op: 'create', tick: 1 }, { op: 'delete', tick: 3 }, { op: 'restore', tick: 9 }),
   ];
   assert.deepEqual(summarizePlan(5, ...marks), {
     create: [['deleted', 1, 7]],
@@ -58,19 +58,19 @@ test('lists the pillars that cannot be restored, with the reason', () => {
   const elsewhere = { pillarenv: 'minion_id:a;master:m1' };
   const plan = summarizePlan(
     5,
-    history('went', { op: 'create', tick: 1 }, { op: 'move', tick: 6, ...elsewhere }),
-    history('came', { op: 'create', tick: 1, ...elsewhere }, { op: 'move', tick: 6 }),
-    history(
+    buildHistory('went', { op: 'create', tick: 1 }, { op: 'move', tick: 6, ...elsewhere }),
+    buildHistory('came', { op: 'create', tick: 1, ...elsewhere }, { op: 'move', tick: 6 }),
+    buildHistory(
       'passed',
       { op: 'create', tick: 1, ...elsewhere },
       { op: 'move', tick: 6 },
       { op: 'move', tick: 7, ...elsewhere },
     ),
-    history('came-new', { op: 'create', tick: 6, ...elsewhere }, { op: 'move', tick: 7 }),
-    history('purged', { op: 'create', tick: 1, purged: true }, { op: 'update', tick: 6 }),
-    history('trimmed', { op: 'update', tick: 6 }, { op: 'update', tick: 7 }),
-    history('trimmed-and-gone', { op: 'restore', tick: 6 }, { op: 'delete', tick: 7 }),
-    history('renamed', { op: 'create', tick: 1 }, { op: 'move', tick: 6, name: 'other' }),
+    buildHistory('came-new', { op: 'create', tick: 6, ...elsewhere }, { op: 'move', tick: 7 }),
+    buildHistory('purged', { op: 'create', tick: 1, purged: true }, { op: 'update', tick: 6 }),
+    buildHistory('trimmed', { op: 'update', tick: 6 }, { op: 'update', tick: 7 }),
+    buildHistory('trimmed-and-gone', { op: 'restore', tick: 6 }, { op: 'delete', tick: 7 }),
+    buildHistory('renamed', { op: 'create', tick: 1 }, { op: 'move', tick: 6, name: 'other' }),
   );
   assert.deepEqual(plan.conflicts, [
     ['went', 'moved'],
@@ -83,9 +83,14 @@ test('lists the pillars that cannot be restored, with the reason', () => {
 });
 
 test('a time resolves to the last matching clock, and future or trimmed moments are rejected', () => {
-  const marks = history('p', { op: 'create', tick: 2 }, { op: 'update', tick: 5 }, { op: 'update', tick: 9 });
+  const marks = buildHistory(
+    'p',
+    { op: 'create', tick: 2 },
+    { op: 'update', tick: 5 },
+    { op: 'update', tick: 9 },
+  );
   const resolve = (moment: Parameters<typeof resolveTick>[0], floor = { tick: 0, atMs: 0 }) =>
-    resolveTick(moment, { marks, now: 20, nowMs: 20_000, floor });
+    resolveTick(moment, { marks, currentTick: 20, nowMs: 20_000, floor });
   assert.deepEqual(
     [1999, 2000, 4999, 5000, 9000, 20_000].map((timeMs) => resolve({ timeMs })),
     [1, 4, 4, 8, 20, 20],

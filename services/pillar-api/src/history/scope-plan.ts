@@ -6,8 +6,8 @@ export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_C
 
 export type ScopePlan = {
   /** Pillars that have since been deleted. `now` marks the deletion. */
-  create: { past: VersionMetadata; now: VersionMetadata }[];
-  update: { past: VersionMetadata; now: VersionMetadata }[];
+  create: { past: VersionMetadata; current: VersionMetadata }[];
+  update: { past: VersionMetadata; current: VersionMetadata }[];
   delete: VersionMetadata[];
   unchanged: number;
   conflicts: ScopeConflict[];
@@ -22,14 +22,14 @@ export function resolveTick(
   at: { tick: number } | { timeMs: number },
   history: {
     marks: readonly Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
-    now: number;
+    currentTick: number;
     nowMs: number;
     floor: HistoryFloor;
   },
 ): number {
-  const { marks, now, nowMs, floor } = history;
+  const { marks, currentTick, nowMs, floor } = history;
   const isTick = 'tick' in at;
-  if (isTick ? at.tick > now : at.timeMs > nowMs) {
+  if (isTick ? at.tick > currentTick : at.timeMs > nowMs) {
     throw new ColonnadeError('unprocessable', 'at: must be in the past', { field: 'at' });
   }
   if (isTick ? at.tick < floor.tick : at.timeMs < floor.atMs) {
@@ -41,7 +41,7 @@ export function resolveTick(
   }
   if (isTick) return at.tick;
   const laterTicks = marks.filter(({ updatedAtMs }) => updatedAtMs > at.timeMs).map(({ tick }) => tick);
-  return laterTicks.reduce((first, tick) => Math.min(first, tick - 1), now);
+  return laterTicks.reduce((first, tick) => Math.min(first, tick - 1), currentTick);
 }
 
 /** Plans from version metadata alone, so it cannot tell yet whether values differ. */
@@ -61,30 +61,30 @@ function planPillar(
   versions: readonly VersionMetadata[],
 ): void {
   const [first] = versions;
-  const now = versions.at(-1);
-  if (first === undefined || now === undefined) return;
+  const current = versions.at(-1);
+  if (first === undefined || current === undefined) return;
   // Only Colonnade writes a minion's own generated values.
-  if (now.isSecret && isGeneratedName(now.name)) return;
+  if (current.isSecret && isGeneratedName(current.name)) return;
   const past = versions.findLast((version) => version.tick <= tick);
   const isInScope = (version: VersionMetadata) => version.op !== 'delete' && version.pillarenv === pillarenv;
   const isElsewhere = (version: VersionMetadata) =>
     version.op !== 'delete' && version.pillarenv !== pillarenv;
   const addConflict = (reason: ScopeConflict['reason']) => {
-    plan.conflicts.push({ pid: now.pid, name: (past ?? now).name, reason });
+    plan.conflicts.push({ pid: current.pid, name: (past ?? current).name, reason });
   };
   if (past === undefined && first.op !== 'create') {
     addConflict('trimmed');
   } else if (past === undefined || !isInScope(past)) {
-    if (!isInScope(now)) return;
+    if (!isInScope(current)) return;
     if (past !== undefined && isElsewhere(past)) addConflict('moved');
-    else plan.delete.push(now);
-  } else if (past.tick === now.tick) {
+    else plan.delete.push(current);
+  } else if (past.tick === current.tick) {
     plan.unchanged += 1;
-  } else if (isElsewhere(now)) {
+  } else if (isElsewhere(current)) {
     addConflict('moved');
   } else if (past.purged) {
     addConflict('purged');
   } else {
-    (isInScope(now) ? plan.update : plan.create).push({ past, now });
+    (isInScope(current) ? plan.update : plan.create).push({ past, current });
   }
 }

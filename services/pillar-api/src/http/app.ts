@@ -30,7 +30,7 @@ import { collectAnnotations } from '../estate/audit-annotations.ts';
 import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { initAuditNotes } from './audit.ts';
+import { initAuditAnnotations } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
   createUnroutedHandler,
@@ -42,7 +42,7 @@ import {
 import { withParser } from './custom-parser.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { getHostRateKey } from './host-rate-keys.ts';
-import { noRouteError, rejectIfEmptyId, wrongRoleError } from './no-route.ts';
+import { createNoRouteError, createWrongRoleError, rejectIfEmptyId } from './no-route.ts';
 import { addOutcome } from './outcome.ts';
 import { fromHttpError, HTTP_PROBLEMS, writeProblem } from './problem.ts';
 import { enforceRateLimit } from './rate-limit.ts';
@@ -119,9 +119,9 @@ export function createApp(options: AppOptions): FastifyInstance {
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
   const toNoRouteError = (request: FastifyRequest, reply: FastifyReply) =>
-    noRouteError(
+    createNoRouteError(
       app,
-      unrouted.getReason(request) ?? (options.isForEvents ? wrongRoleError() : undefined),
+      unrouted.getReason(request) ?? (options.isForEvents ? createWrongRoleError() : undefined),
       request,
       reply,
     );
@@ -290,11 +290,11 @@ function registerRoute(
       rejectIfEmptyId(request);
       const handle = () =>
         run(request, reply, principal, call).catch((error) => respondWithProposal(reply, error));
-      const notes = initAuditNotes(request);
-      const response = await collectAnnotations(notes, () =>
+      const annotations = initAuditAnnotations(request);
+      const response = await collectAnnotations(annotations, () =>
         collectAuditChanges(operation, request.audit?.changed, handle),
       );
-      const emergency = notes[AUDIT_EMERGENCY] && notes[AUDIT_PROPOSAL];
+      const emergency = annotations[AUDIT_EMERGENCY] && annotations[AUDIT_PROPOSAL];
       if (emergency) reply.header('colonnade-emergency', emergency);
       return response;
     },

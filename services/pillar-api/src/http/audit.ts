@@ -37,29 +37,29 @@ const MAX_LISTED_SOURCES = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
 /** For requests that address a pillar by pid: the pillar's pillarenv before the request ran. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
-const notes = new WeakMap<FastifyRequest, Record<string, string>>();
+const annotationsByRequest = new WeakMap<FastifyRequest, Record<string, string>>();
 
 /**
  * Initializes a request's audit annotations with its reason. The handler may add more.
  * @throws ColonnadeError `bad_request`
  */
-export function initAuditNotes(request: FastifyRequest): Record<string, string> {
+export function initAuditAnnotations(request: FastifyRequest): Record<string, string> {
   const annotations = parseReasonHeader(request.headers['colonnade-reason']);
-  notes.set(request, annotations);
+  annotationsByRequest.set(request, annotations);
   return annotations;
 }
 
 /** Records every request according to the audit policy. This file adds the parts that are specific to pillar-api. */
 export function createApiAuditPlugin(deps: {
   auditor: AuditRecorder;
-  watch: AuditTelemetry;
+  auditTelemetry: AuditTelemetry;
   mode: AuditMode | undefined;
   store: Pick<EstateStore, 'getPillar'>;
 }): AuditPlugin {
-  const { auditor, watch, mode, store } = deps;
+  const { auditor, auditTelemetry, mode, store } = deps;
   return createAuditPlugin({
     auditor,
-    telemetry: watch,
+    telemetry: auditTelemetry,
     mode,
     getUser: ({ principal }) =>
       principal === undefined ? ANONYMOUS : { username: principal.sub, groups: getGroups(principal) },
@@ -141,8 +141,8 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
       ...buildIdentityAnnotations(request.principal ?? {}),
-      ...notes.get(request),
-      ...(reply.statusCode === 202 && notes.get(request)?.[AUDIT_PROPOSAL]
+      ...annotationsByRequest.get(request),
+      ...(reply.statusCode === 202 && annotationsByRequest.get(request)?.[AUDIT_PROPOSAL]
         ? { [AUDIT_RESULT]: 'proposed' }
         : {}),
       ...buildScopeAnnotations(pillarenvs.get(request) ?? getCreatedEnv(request, reply)).annotations,

@@ -69,7 +69,7 @@ async function writeOrReplay<A extends object>(
 ): Promise<A & { replayed: boolean }> {
   const existing = await store.findSavedResponse(key.scope);
   if (existing !== undefined) {
-    if (existing.fingerprint !== key.fingerprint) throw mismatchError();
+    if (existing.fingerprint !== key.fingerprint) throw createMismatchError();
     return { ...(await buildResponse(existing.response, existing.tick)), replayed: true };
   }
   const expiresAtMs = Date.now() + LIMITS.idempotencyKeepMs;
@@ -79,7 +79,7 @@ async function writeOrReplay<A extends object>(
   return { ...(await buildResponse(replayData, result.clock.tick)), replayed: false };
 }
 
-function mismatchError(): ColonnadeError {
+function createMismatchError(): ColonnadeError {
   const reason = 'this Idempotency-Key was already used for a request with a different body';
   return new ColonnadeError('idempotency_mismatch', reason, { field: 'Idempotency-Key' });
 }

@@ -5,7 +5,7 @@ const METHODS: readonly HttpMethod[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE']
 const OPERATION_NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
 
 /** Returns the error for a request that matches no route, and sets `Allow` if the path supports other methods. */
-export function noRouteError(
+export function createNoRouteError(
   app: FastifyInstance,
   reason: ColonnadeError | undefined,
   request: FastifyRequest,
@@ -27,7 +27,7 @@ export function noRouteError(
   return new ColonnadeError('method_not_allowed', `this path accepts only ${allowed.join(', ')}`);
 }
 
-export function wrongRoleError(): ColonnadeError {
+export function createWrongRoleError(): ColonnadeError {
   return new ColonnadeError(
     'not_found',
     'this pillar-api has API_ROLE=events, so it serves only POST /events, /events/next and /events/ack: send other requests to one with another role',

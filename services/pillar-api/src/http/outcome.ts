@@ -1,5 +1,5 @@
 // `Prefer: outcome` (RFC 7240) adds the field `outcome` to the response of a write.
-import { encodeOrdered, hasOutcome, type Operation, zWriteOutcome } from '@colonnade/contracts';
+import { encodeOrdered, hasWriteOutcome, type Operation, zWriteOutcome } from '@colonnade/contracts';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Actor } from '../estate/pipeline-types.ts';
 
@@ -12,7 +12,7 @@ export function collectOutcome(
   request: FastifyRequest,
 ): Pick<Actor, 'onOutcome' | 'omitsAffected'> {
   const prefer = String(request.headers.prefer);
-  if (!hasOutcome(operation) || !PREFERS_OUTCOME.test(prefer)) return {};
+  if (!hasWriteOutcome(operation) || !PREFERS_OUTCOME.test(prefer)) return {};
   return {
     omitsAffected: OMITS_AFFECTED.test(prefer),
     onOutcome(outcome) {

@@ -76,8 +76,9 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
     query: PageQuery,
     readPage: PageReader<R>,
   ): Promise<HandlerResult<{ items: V[]; next_cursor: string | null }>> => {
-    const select = target === undefined ? undefined : await createPermissionFilter(principal, permission);
-    const isVisible = (record: R) => target === undefined || select?.(target(record)) === true;
+    const isPermitted =
+      target === undefined ? undefined : await createPermissionFilter(principal, permission);
+    const isVisible = (record: R) => target === undefined || isPermitted?.(target(record)) === true;
     const options = parsePageOptions(query);
     const { rows, next } =
       large === undefined
@@ -108,21 +109,21 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
         buildChange: (before: R, input: I) => Promise<ChangeDraft & { record: Omit<R, 'tick'> }>,
       ) =>
       async (input: I): Promise<HandlerResult<V> & { warnings: readonly string[] }> => {
-        const { record, ...drafts } = await buildChange(await findToChange(input), input);
-        const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...drafts });
+        const { record, ...draft } = await buildChange(await findToChange(input), input);
+        const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...draft });
         const metadata = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
         return { body: view({ ...record, ...metadata } as unknown as R, clock.incarnation), warnings };
       },
     /** @param mapError turns a failed write into the client's error */
     remove:
       <I extends RecordChangeRequest<P>>(
-        write: (record: R, input: I) => Promise<ChangeDraft>,
+        buildDeletion: (record: R, input: I) => Promise<ChangeDraft>,
         mapError = (error: unknown, _record: R): unknown => error,
       ) =>
       async (input: I): Promise<HandlerResult<undefined>> => {
         const record = await findToChange(input);
-        const drafts = await write(record, input);
-        await estate.submit({ actor: input.actor, ...drafts }).catch((error) => {
+        const draft = await buildDeletion(record, input);
+        await estate.submit({ actor: input.actor, ...draft }).catch((error) => {
           throw mapError(error, record);
         });
         return {};

@@ -236,12 +236,13 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       send(kmsDeliverTask, message, call),
     renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: CallContext) =>
       send(kmsRenewWorkload, message, call),
-    makeEnrolment: (
+    createEnrollment: (
       granter: Granter,
       request: RequestWithoutGrant<typeof kmsCreateEnrollment.request>,
       call: CallContext,
     ) => sendWithGrant(granter, kmsCreateEnrollment, request, call),
-    enrol: (message: z.output<typeof kmsEnroll.request>, call: CallContext) => send(kmsEnroll, message, call),
+    enroll: (message: z.output<typeof kmsEnroll.request>, call: CallContext) =>
+      send(kmsEnroll, message, call),
     useHostKey: (key: string, call: CallContext) => send(kmsUseHostKey, { key }, call),
     openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: CallContext) =>
       send(kmsOpenForWorkload, message, call),

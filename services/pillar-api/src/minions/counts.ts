@@ -25,7 +25,7 @@ export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promis
 }
 
 /** Returns a function that counts each master's minions from an index, which is much faster than reading them. */
-export function watchMasterSizes(estate: Pick<Estate, 'store'>): () => Promise<MasterSizes> {
+export function createMasterSizeCounter(estate: Pick<Estate, 'store'>): () => Promise<MasterSizes> {
   return cacheCounts(estate, async (store) => {
     const sizes = new Map<string, number>();
     for (const { id } of await store.listMasters()) sizes.set(id, await store.countMinions({ master: id }));

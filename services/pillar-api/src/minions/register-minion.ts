@@ -27,7 +27,7 @@ import { findRuleMemberships } from './membership/reconcile.ts';
 export const REGISTRAR = 'pillar-merger';
 
 /** The bus endpoint through which a merger registers a minion that it sees for the first time. */
-export function registerMinionRoute(deps: {
+export function createRegisterMinionRoute(deps: {
   estate: Estate;
   keys: KeySet;
   lifecycle: Pick<MinionLifecycle, 'readFacts'>;

@@ -61,7 +61,7 @@ function formatAdvice(master: string, id: string): string {
  * first call, it reads only the minions that have changed. Concurrent callers share the work, and a store that fails
  * becomes a warning, so that `health` still lists its problems.
  */
-export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ warnings?: string[] }> {
+export function createUnplacedCheck(estate: Pick<Estate, 'store'>): () => Promise<{ warnings?: string[] }> {
   let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
   const check = async () => {
     const { store } = estate;

@@ -1,7 +1,7 @@
 import {
   buildRuleJsonSchemas,
   getFieldDescription,
-  hasOutcome,
+  hasWriteOutcome,
   OPERATIONS,
   type Operation,
   PROBLEM_MEDIA_TYPE,
@@ -122,7 +122,7 @@ function buildOperation(operation: Operation): Json {
     responses: {
       [String(status)]: buildResponse(operation, status === 201 ? 'Created' : 'Done'),
       ...(otherStatus === undefined ? {} : { [String(otherStatus)]: buildResponse(operation, 'Done') }),
-      ...(status === 204 && hasOutcome(operation) && { 200: OUTCOME_ONLY_RESPONSE }),
+      ...(status === 204 && hasWriteOutcome(operation) && { 200: OUTCOME_ONLY_RESPONSE }),
       ...(operation.reviewable && { 202: PROPOSAL_RESPONSE }),
       default: {
         description: 'A problem',
@@ -171,25 +171,25 @@ function buildParameters(operation: Operation): Json[] {
     buildConditionHeaders(operation),
     isPublish(operation) ? PUBLISH_HEADERS : [],
     operation.method !== 'GET' && operation.floor
-      ? header(
+      ? buildHeaderParameter(
           'Colonnade-Reason',
           'The reason for this request, percent-encoded. It is kept in the history and the audit log.',
         )
       : [],
     idempotency === 'kept'
-      ? header(
+      ? buildHeaderParameter(
           'Idempotency-Key',
           'A unique string. Repeating a request with the same key returns the first response and changes nothing.',
         )
       : [],
-    hasOutcome(operation)
-      ? header(
+    hasWriteOutcome(operation)
+      ? buildHeaderParameter(
           'Prefer',
           '`outcome` adds the field `outcome` to the response, which says what changed and for how many minions. Counting them can delay the write by up to three seconds, which `outcome; affected=omit` avoids.',
         )
       : [],
     answers?.includes('text/event-stream')
-      ? header('Last-Event-ID', 'Resume after the event with this id.')
+      ? buildHeaderParameter('Last-Event-ID', 'Resume after the event with this id.')
       : [],
   ];
   return [...inPath, ...inQuery, ...headers.flat()];
@@ -207,11 +207,11 @@ function isPublish({ name }: Operation): boolean {
 
 function buildConditionHeaders(operation: Operation): Json[] {
   if (!requiresIfMatch(operation))
-    return Object.entries(operation.conditions ?? {}).map(([name, when]) => header(name, when));
-  return [{ ...header('If-Match', 'The ETag that you read, or `*`.'), required: true }];
+    return Object.entries(operation.conditions ?? {}).map(([name, when]) => buildHeaderParameter(name, when));
+  return [{ ...buildHeaderParameter('If-Match', 'The ETag that you read, or `*`.'), required: true }];
 }
 
-function header(name: string, description: string): Json {
+function buildHeaderParameter(name: string, description: string): Json {
   return { name, in: 'header', required: false, description, schema: { type: 'string' } };
 }
 
@@ -270,10 +270,10 @@ function buildResponse(operation: Operation, description: string): Json {
   if (answers !== undefined) return { description, headers, content: buildFileContent(answers) };
   if (isEmptySchema(schema)) return { description, headers };
   const links = buildLinks(operation);
-  if (hasOutcome(operation)) schema.properties = { ...(schema.properties as Json), ...OUTCOME_FIELD };
+  if (hasWriteOutcome(operation)) schema.properties = { ...(schema.properties as Json), ...OUTCOME_FIELD };
   return {
     description,
-    headers: { ...headers, ...(hasOutcome(operation) && headerRefs('Preference-Applied')) },
+    headers: { ...headers, ...(hasWriteOutcome(operation) && headerRefs('Preference-Applied')) },
     content: { 'application/json': { schema } },
     ...(Object.keys(links).length === 0 ? {} : { links }),
   };

@@ -49,10 +49,10 @@ function findInOperation({ paths }: ApiDocument, start: string): OpenApiSchema |
 /** Finds the alternative that has a field with this fixed value, or else a field of this name. */
 function findAlternative(union: OpenApiSchema | undefined, discriminator: string): OpenApiSchema | undefined {
   const alternatives = union?.anyOf ?? union?.oneOf ?? [];
-  const isMarked = (field: OpenApiSchema) =>
+  const matchesDiscriminator = (field: OpenApiSchema) =>
     field.const === discriminator || field.enum?.includes(discriminator);
   return (
-    alternatives.find(({ properties = {} }) => Object.values(properties).some(isMarked)) ??
+    alternatives.find(({ properties = {} }) => Object.values(properties).some(matchesDiscriminator)) ??
     alternatives.find(({ properties = {} }) => discriminator in properties)
   );
 }

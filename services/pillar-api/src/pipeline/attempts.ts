@@ -16,7 +16,7 @@ const RETRY_BUDGET_MS = 60_000;
 /** Starting with this attempt, commit first and update the rule-based memberships afterward. */
 const DEFER_FROM_ATTEMPT = 5;
 
-export function startAttempts(
+export function startCommitAttempts(
   { clock, retryLocks, maxMutations }: Deps,
   changeSource: Parameters<Estate['submit']>[0],
 ) {

@@ -61,16 +61,16 @@ export async function compareMinions(
       ? verdicts.schemas !== 'skip'
       : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
   let clock = await deps.clock.getCached();
-  let firstBroken = await canBreakReferences();
+  let checksReferences = await canBreakReferences();
   let checksSchemas = await canBreakSchemas();
   let dependencies: PillarDependencies | undefined;
-  if (!showsEffects && !firstBroken && !checksSchemas)
+  if (!showsEffects && !checksReferences && !checksSchemas)
     return { effects: undefined, warnings: [], clock, dependencies };
   // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
   // checks are needed.
   clock = await deps.clock.read();
   readGraph = createGraphReader(deps);
-  firstBroken ||= await canBreakReferences();
+  checksReferences ||= await canBreakReferences();
   checksSchemas ||= await canBreakSchemas();
   const onDependencies = (result: PillarDependencies) => {
     dependencies = result;
@@ -80,10 +80,10 @@ export async function compareMinions(
     getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
-  const schemaOptions = checksSchemas ? { schemas, onlyViolations: !showsEffects && !firstBroken } : {};
+  const schemaOptions = checksSchemas ? { schemas, onlyViolations: !showsEffects && !checksReferences } : {};
   const effects = await findEffects(store, references, mutations, {
     compatibility,
-    firstBroken,
+    firstBroken: checksReferences,
     watch,
     signal,
     onDependencies,
@@ -92,7 +92,7 @@ export async function compareMinions(
     onWarnings: showsEffects ? (newWarnings) => warnings.push(...newWarnings) : undefined,
   });
   // A comparison that looks only for schema violations may come across broken references, too.
-  const relevantEffects = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
+  const relevantEffects = showsEffects || checksReferences ? effects : { ...effects, broken: [] };
   return { effects: relevantEffects, getCoverage, warnings, clock, dependencies };
 }
 

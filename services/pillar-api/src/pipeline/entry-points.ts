@@ -120,10 +120,10 @@ export function getVerdicts(
 ): CheckVerdicts {
   const { except, waivesNothing } = ENTRY_POINTS[entryPoint];
   const isEmergency = way === 'emergency' && !waivesNothing;
-  const forcible = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
+  const forcibleVerdict = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
   return {
-    references: forcible,
-    certificates: forcible,
+    references: forcibleVerdict,
+    certificates: forcibleVerdict,
     schemas: isEmergency ? 'report' : 'refuse',
     ...except,
   };

@@ -54,13 +54,13 @@ export async function evaluateChange(
 export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): Promise<ChangeOutcome> {
   const { store } = deps;
   const { isComplete, pinsMembers } = getEntryPointRules(change);
-  const { known, bulk: { records: streamed } = {} } = change;
+  const { known, bulk: { records: streamedRecords } = {} } = change;
   const mutations = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
   const ruleBasis = await readRuleBasis(deps, change);
   const { minions, ...completed } = await completeMemberships(store, mutations, change);
-  const records = streamed ?? (await compareRecords(store, completed.mutations, { known, minions }));
+  const records = streamedRecords ?? (await compareRecords(store, completed.mutations, { known, minions }));
   // A planner has already passed its records to `checkRecord`.
-  const unchecked = { ...completed, records: streamed ? [] : records, effects: undefined };
+  const unchecked = { ...completed, records: streamedRecords ? [] : records, effects: undefined };
   const results = await runChangeChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
   const grains = await completeGrains(deps, completed.mutations);
   return {
@@ -100,11 +100,13 @@ export async function checkMinions(
   const { door, actor } = change;
   const { hasNoCaller, claimsAll, pinsMembers } = getEntryPointRules(change);
   const fullWrite = withRuleMemberships(outcome);
-  const waived = getVerdicts(door, actor);
-  const isOverridden = isCheckEnforced(door, 'references') && waived.references !== 'refuse';
+  const waivedVerdicts = getVerdicts(door, actor);
+  const isOverridden = isCheckEnforced(door, 'references') && waivedVerdicts.references !== 'refuse';
   const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
   const isDenied = principal !== undefined && !(await canBreakMerges(principal, outcome.pillars));
-  const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
+  const verdicts = isDenied
+    ? ({ ...waivedVerdicts, references: 'refuse', certificates: 'refuse' } as const)
+    : waivedVerdicts;
 
   const { effects, getCoverage, warnings, ...comparison } = await compareMinions(
     deps,

@@ -27,9 +27,9 @@ export function combineEvents({ events = [] }: ChangeRequest, outcome: ChangeOut
  * deletions and pillar changes. Subscribers may rely on both orderings.
  */
 export function withMembershipEvents(change: ChangeRequest, { events, ruled }: ChangeOutcome): OutboxDraft[] {
-  const isApply = getEntryPointRules(change).announcesMembersFirst;
+  const announcesMembersFirst = getEntryPointRules(change).announcesMembersFirst;
   const index = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
-  const insertIndex = isApply && index >= 0 ? index : events.length;
+  const insertIndex = announcesMembersFirst && index >= 0 ? index : events.length;
   return [...events.slice(0, insertIndex), ...ruled.events, ...events.slice(insertIndex)];
 }
 

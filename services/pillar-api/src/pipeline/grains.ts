@@ -43,7 +43,7 @@ export async function completeGrains(
     return { mutations, events: [] };
   const clock = await deps.clock.read();
   const readPaths = createPathReader(store);
-  const changed = new Map<string, MinionRecord>();
+  const changedMinions = new Map<string, MinionRecord>();
   const events: OutboxDraft[] = [];
   for await (const keys of batchKeys(inventories.keys())) {
     const stored = await store.pickInventories(keys);
@@ -53,19 +53,19 @@ export async function completeGrains(
       if (minion === undefined || valuesEqual(before, after)) continue;
       const paths = await readPaths(minion);
       if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
-      changed.set(key, minion);
+      changedMinions.set(key, minion);
       events.push(
         buildMinionEvent('minion.updated', minion, decodeTree(zInventoryFacts, inventories.get(key)?.facts)),
       );
     }
   }
   const markIfChanged = (mutation: Mutation): Mutation =>
-    mutation.kind === 'inventory.put' && changed.has(formatMinionKey(mutation.record))
+    mutation.kind === 'inventory.put' && changedMinions.has(formatMinionKey(mutation.record))
       ? { ...mutation, isHarmless: false }
       : mutation;
   const toScopes = (minions: Iterable<{ master: string; id: string }>) =>
     Array.from(minions, ({ master, id }) => minionEnv(id, master));
-  const basis = computeGrainsBasis(clock, toScopes(inventories.values()), toScopes(changed.values()));
+  const basis = computeGrainsBasis(clock, toScopes(inventories.values()), toScopes(changedMinions.values()));
   return { mutations: mutations.map(markIfChanged), events, basis };
 }
 

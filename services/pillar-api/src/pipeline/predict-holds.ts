@@ -19,10 +19,10 @@ export async function predictHolds(
 ): Promise<Pick<ChangeOutcome, 'held' | 'faults'>> {
   const protections = records.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
-  const changed = filterByKind(records, 'collection');
-  const stored = changed.length === 0 ? [] : await store.listCollections();
-  const collections = new Map(stored.map((collection) => [collection.id, collection]));
-  for (const { id, after } of changed)
+  const collectionChanges = filterByKind(records, 'collection');
+  const storedCollections = collectionChanges.length === 0 ? [] : await store.listCollections();
+  const collections = new Map(storedCollections.map((collection) => [collection.id, collection]));
+  for (const { id, after } of collectionChanges)
     if (after === undefined) collections.delete(id);
     else collections.set(id, after);
   // An import may write a minion twice: once itself, and once for its memberships by rule.
@@ -38,7 +38,8 @@ export async function predictHolds(
       ...listMinionFacingPillars(filterByKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
       ...schemaScopes,
     ]),
-    collections: changed.length === 0 ? undefined : ([stored, [...collections.values()]] as const),
+    collections:
+      collectionChanges.length === 0 ? undefined : ([storedCollections, [...collections.values()]] as const),
     minions: new Map(
       [...minions].map(([key, changes]) => [key, [changes[0]?.before, changes.at(-1)?.after] as const]),
     ),
@@ -50,7 +51,7 @@ export async function predictHolds(
     throw error;
   }
   const problems = protections
-    .filter(({ collection }) => changed.some(({ id }) => id === collection && !collections.has(id)))
+    .filter(({ collection }) => collectionChanges.some(({ id }) => id === collection && !collections.has(id)))
     .map(({ id, collection }) => {
       const reason = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
       const steps = `To delete both, delete the protection first. To rename the collection and keep its minions protected, have an admin run "colonnade protection set ${id} --base --propose --reason TEXT" with the protection's other options. Once that is applied, apply the rename, and then narrow the protection again with --collection`;

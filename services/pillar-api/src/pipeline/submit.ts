@@ -3,7 +3,7 @@ import type { WriteOutcome } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
 import type { ApprovalGate, ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
 import { type AfterCommitDeps, runAfterCommit } from './after-commit.ts';
-import { startAttempts } from './attempts.ts';
+import { startCommitAttempts } from './attempts.ts';
 import { assertChecksPassed } from './checks/run.ts';
 import { createClockCache } from './clock.ts';
 import { writeBatch } from './commit.ts';
@@ -26,7 +26,7 @@ export function createEstate(baseDeps: Deps): Estate {
   const deps = { ...baseDeps, clock: createClockCache(store), retryLocks: createRetryLocks() };
 
   const submit: Estate['submit'] = async (changeSource) => {
-    using attempts = startAttempts(deps, changeSource);
+    using attempts = startCommitAttempts(deps, changeSource);
     const gatedCommit = createGatedCommit(deps, gate);
     let writeOutcome: WriteOutcome | undefined;
     for (;;) {

@@ -1,7 +1,7 @@
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import {
-  findScopesOfAuthority,
+  findScopesUsingAuthority,
   requireRotatable,
   rotateAuthority,
 } from '../generated-values/rotate-authority.ts';
@@ -38,7 +38,7 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
       const step = await requireRotatable(deps, name, call);
       // Skip the write if reviews are off, so that a change in crypto-kms does not advance the estate's clock.
       if (actor.way !== 'write' || (await estate.store.hasReviews())) {
-        const scopes = await findScopesOfAuthority(estate.store, name);
+        const scopes = await findScopesUsingAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
         await estate.submit({ door: 'rotation', actor, mutations });
       }

@@ -19,9 +19,9 @@ const EXPORT_TIMEOUT_MS = 10 * 60_000;
 /** Import and export. An import is all or nothing, and an export is a consistent snapshot of the whole estate. */
 export function bulkRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, schemas } = deps;
-  let running = 0;
+  let runningImports = 0;
   // An export may contain a schema that would be refused if it were new, so check only that the schema runs.
-  const checkStored: typeof schemas.check = async (caller, schema) =>
+  const checkStoredSchema: typeof schemas.check = async (caller, schema) =>
     void (await schemas.findViolations(caller, schema, null));
   return [
     implementStreamed('POST /import', async ({ principal, actor, query, body, call }) => {
@@ -33,12 +33,12 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
       }
       if (query.effects === 'true' && query.dry_run !== 'true')
         throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
-      if (running >= MAX_CONCURRENT_IMPORTS)
+      if (runningImports >= MAX_CONCURRENT_IMPORTS)
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has finished');
-      running += 1;
+      runningImports += 1;
       try {
         const report = await importEstate(
-          { ...buildBulkDeps(deps, call), schemas: { ...schemas, check: checkStored } },
+          { ...buildBulkDeps(deps, call), schemas: { ...schemas, check: checkStoredSchema } },
           {
             // Do not destroy the stream if reading stops early, because the response uses the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
@@ -55,7 +55,7 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
         if (query.dry_run !== 'true') recordAuditSummary(describeCounts(report.counts));
         return { body: report };
       } finally {
-        running -= 1;
+        runningImports -= 1;
       }
     }),
     // Secrets are exported encrypted or not at all, and only to a caller who may reveal them.

@@ -44,12 +44,17 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
     return { repository, checked };
   }
 
-  async function openRequest(body: Body, caller: Principal, actor: Actor, actAs: typeof authorizePlanner) {
+  async function openRequest(
+    body: Body,
+    caller: Principal,
+    actor: Actor,
+    authorize: typeof authorizePlanner,
+  ) {
     if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
     // Do not destroy the stream if reading stops early, because the response uses the same connection.
     const { head, readRest } = await openUploadedFiles(body.stream.iterator({ destroyOnReturn: false }));
     const { repository, checked: principal } = await authorizeRepository(head.repository, (record) =>
-      actAs(caller, record),
+      authorize(caller, record),
     );
     if (head.commit !== undefined) annotateAudit({ [AUDIT_COMMIT]: head.commit });
     return { readRest, request: { head, repository, principal, actor, signal: body.disconnectSignal } };

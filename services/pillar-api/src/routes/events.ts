@@ -61,7 +61,7 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
       if (message?.seq === seq) {
         const event = Buffer.from(message.payload).toString();
         await bus.request(hooksRetry, { seq, subject: message.subject, event }, call);
-      } else await retryRemoved(bus, seq, call);
+      } else await retryRemovedEvent(bus, seq, call);
       return {};
     }),
   ];
@@ -71,7 +71,7 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
  * Retries an event that has left the stream, using the copy that hook-runner keeps when hooks fail.
  * @throws ColonnadeError `not_found`, or any error from `request`
  */
-async function retryRemoved(bus: RouteDeps['bus'], seq: number, call: CallContext): Promise<void> {
+async function retryRemovedEvent(bus: RouteDeps['bus'], seq: number, call: CallContext): Promise<void> {
   if (seq > (await bus.readStreamBounds(SERVICE_EVENTS_STREAM)).lastSeq)
     throw new ColonnadeError('not_found', 'no service event has this number');
   try {

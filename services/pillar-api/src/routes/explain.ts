@@ -24,7 +24,7 @@ import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** An empty `former` value, which lets a merger explain a minion that is not registered. */
-const EMPTY_PLACEMENT: PastMemberships = { collections: [], tree: [] };
+const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
 
 /**
  * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
@@ -69,19 +69,19 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const request = {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
-        ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_PLACEMENT }),
+        ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_MEMBERSHIPS }),
         ...(moved && { former: await computePlacementAfterMove(estate.store, rest, moved) }),
       };
       const explanation = await (at === undefined
         ? explainNow(buildDeps(call), request, resolveChanges)
         : explainPast(buildDeps(call), request, resolveChanges, at));
-      const findWarnings = async (entryPoint: EntryPoint, mutations: Mutation[], warnsAmong?: string[]) =>
+      const findWarnings = async (entryPoint: EntryPoint, mutations: Mutation[], warningScopes?: string[]) =>
         mutations.length === 0
           ? []
           : await previewWarnings(estate, principal.sub, {
               door: entryPoint,
               mutations,
-              warningScopes: warnsAmong,
+              warningScopes,
             });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];

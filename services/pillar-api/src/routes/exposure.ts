@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { findMinionExposure } from '../exposure/minion-exposure.ts';
-import { type ExposureResults, viewFindings } from '../exposure/secrets.ts';
+import { type ExposureResults, toExposedSecrets } from '../exposure/secrets.ts';
 import { findUserExposure } from '../exposure/user-exposure.ts';
 import { decodeCursor, encodeCursor } from '../http/pagination.ts';
 import { implement, type OperationInput, type Route } from '../http/route.ts';
@@ -34,7 +34,11 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
       if (next === undefined)
         limits.push(input.query.user === undefined ? DELETE_FIRST_NOTE : INDIRECT_ACCESS_NOTE);
       return {
-        body: { items: await viewFindings(estate.store, findings), limits, next_cursor: encodeCursor(next) },
+        body: {
+          items: await toExposedSecrets(estate.store, findings),
+          limits,
+          next_cursor: encodeCursor(next),
+        },
       };
     }),
   ];

@@ -17,7 +17,7 @@ import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts
 import { implement, type Route } from '../http/route.ts';
 import { recordCredential } from '../identity/credentials.ts';
 import { readWorkloadPillars } from '../identity/workload-pillars.ts';
-import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
+import { listTaskDeliveries, requireTaskDelivery } from '../tasks/deliveries.ts';
 import { toIdentityTokenView } from '../tasks/task-identities.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -43,16 +43,16 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
       if (task !== undefined) {
         if (Object.keys(body).length > 0)
           throw new ColonnadeError('unprocessable', 'task: must be the only field', { field: 'task' });
-        const delivery = await findDelivery(estate.store, requireMasterId(identity.workload), task);
+        const delivery = await requireTaskDelivery(estate.store, requireMasterId(identity.workload), task);
         return { body: toIdentityTokenView(await kms.deliverTask({ token, ...delivery }, call)) };
       }
-      if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
+      if (body.minion !== undefined) await requireOwnMinion(estate, identity.workload, body.minion);
       else recordUse(identity.workload, identity.sid);
       return { body: toIdentityTokenView(await kms.renewWorkload({ token, ...body }, call)) };
     }),
     implement('POST /identity/enrol', async ({ principal, body: { secret } = {}, call }) => {
       const [token, sid = ''] = requireCredential(principal, ENROLLMENT_TOKEN_PATTERN, 'a one-time token');
-      const issued = await kms.enrol({ token, secret }, call).catch(rethrowCredentialError);
+      const issued = await kms.enroll({ token, secret }, call).catch(rethrowCredentialError);
       recordUse(issued.workload, sid);
       if (issued.workload.kind === 'service') recordAuditSummary(`service ${issued.workload.service}`);
       if (issued.workload.kind === 'master') recordAuditSummary(`master ${issued.workload.master}`);
@@ -89,7 +89,7 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /identity/tasks', async ({ principal, query }) => {
-      const deliveries = await listDeliveries(
+      const deliveries = await listTaskDeliveries(
         estate.store,
         requireMasterId(requireIdentity(principal).identity.workload),
       );
@@ -98,7 +98,7 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
     }),
     implement('GET /identity/minions/:id/pillars', async ({ principal, params, call }) => {
       const { identity, token } = requireIdentity(principal);
-      const { master, id } = await findOwnMinion(estate, identity.workload, params.id);
+      const { master, id } = await requireOwnMinion(estate, identity.workload, params.id);
       const scopes = [{ tgtType: 'minion', tgtId: id, pillarenv: minionEnv(id, master) }] as const;
       return { body: await readWorkloadPillars({ estate, kms }, identity.workload, token, scopes, call) };
     }),
@@ -123,7 +123,7 @@ function requireMasterId(workload: Workload): string {
  * Finds a minion that belongs to the calling master.
  * @throws ColonnadeError `forbidden` | `not_found`
  */
-export async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
+export async function requireOwnMinion(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(requireMasterId(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
   return minion;

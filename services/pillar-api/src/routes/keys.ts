@@ -4,7 +4,7 @@ import { toIsoTime } from '../estate/view-fields.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { setMinKeyVersion } from '../secrets/rewrap/min-key-version.ts';
-import { findKey, findPendingVersion, isEncryptionKey, type KmsKey } from '../secrets/rewrap/plan.ts';
+import { findPendingVersion, isEncryptionKey, type KmsKey, requireKmsKey } from '../secrets/rewrap/plan.ts';
 import type { RouteDeps } from './deps.ts';
 import { toKeyVersionView, toRewrapView } from './views.ts';
 
@@ -31,9 +31,9 @@ export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] 
       return { body: toRewrapView(await rewrap.start(name, principal.sub, call)) };
     }),
     implement('POST /keys/:name/min-version', async ({ principal, params, body: { version }, call }) => {
-      const readKey = async () => findKey(await kms.listKeys(call), params.name);
+      const readKey = async () => requireKmsKey(await kms.listKeys(call), params.name);
       const key = await readKey();
-      findVersion(key, version);
+      requireKeyVersion(key, version);
       assertCanRaiseMinVersion(key, version);
       // Sign the grant before the store bars any version, so that a caller who cannot sign one changes nothing.
       const request = await principal.withGrant(kmsSetMinVersion, { name: key.name, version });
@@ -52,8 +52,8 @@ export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] 
       };
     }),
     implement('POST /keys/:name/destroy', async ({ principal, params, body, call }) => {
-      const key = findKey(await kms.listKeys(call), params.name);
-      const { version, kid } = findVersion(key, body.version);
+      const key = requireKmsKey(await kms.listKeys(call), params.name);
+      const { version, kid } = requireKeyVersion(key, body.version);
       const usage = await estate.store.countKeyUse();
       if (isEncryptionKey(key))
         await assertVersionUnused(estate.store, { version, kid, values: usage.get(kid) ?? 0 });
@@ -61,8 +61,8 @@ export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] 
       return { body: toKeyVersionView(key, destroyed, usage) };
     }),
     implement('POST /keys/:name/undestroy', async ({ principal, params, body, call }) => {
-      const key = findKey(await kms.listKeys(call), params.name);
-      const { version } = findVersion(key, body.version);
+      const key = requireKmsKey(await kms.listKeys(call), params.name);
+      const { version } = requireKeyVersion(key, body.version);
       const restored = await kms.undestroyKey(principal, { name: key.name, version }, call);
       return { body: toKeyVersionView(key, restored, await estate.store.countKeyUse()) };
     }),
@@ -101,7 +101,7 @@ async function assertVersionUnused(
   throw new ColonnadeError('conflict', reason);
 }
 
-function findVersion({ versions }: KmsKey, versionNumber: number): KmsKey['versions'][number] {
+function requireKeyVersion({ versions }: KmsKey, versionNumber: number): KmsKey['versions'][number] {
   const match = versions.find(({ version }) => version === versionNumber);
   if (match === undefined) throw new ColonnadeError('not_found', 'there is no such version of the key');
   return match;

@@ -243,6 +243,6 @@ export async function createEnrollment(
 ) {
   const sid = randomUUID();
   const request = { workload, sid, lifetime_s: expiresInS ?? ENROLLMENT_LIFETIME_S };
-  const { token, expires_at_ms } = await kms.makeEnrolment(principal, request, call);
+  const { token, expires_at_ms } = await kms.createEnrollment(principal, request, call);
   return { id: sid, token, expires_at: toIsoTime(expires_at_ms) };
 }

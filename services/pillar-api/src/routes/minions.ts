@@ -47,8 +47,9 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
       }),
       target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
     });
-  const list = (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof parsePageOptions>) =>
-    listMinionsWithStatus(deps, { ...filter, query }, page);
+  const createPageReader =
+    (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof parsePageOptions>) =>
+      listMinionsWithStatus(deps, { ...filter, query }, page);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
@@ -91,14 +92,22 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
       const { master, search, collection } = input.query;
       if (master !== undefined) await requireMaster(estate, master);
       const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return createHandlersFor(input.principal).page(input, input.query, list(filter, input.query));
+      return createHandlersFor(input.principal).page(
+        input,
+        input.query,
+        createPageReader(filter, input.query),
+      );
     }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);
       const { collection } = input.query;
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return createHandlersFor(input.principal).page(input, input.query, list(filter, input.query));
+      return createHandlersFor(input.principal).page(
+        input,
+        input.query,
+        createPageReader(filter, input.query),
+      );
     }),
     implement('GET /masters/:master/minions/:id', async (input) => {
       const result = await createHandlersFor(input.principal).get(input);

@@ -18,32 +18,35 @@ import { toVersionView } from './versions.ts';
 export function overviewRoutes({ estate, bus, examine }: RouteDeps): readonly Route[] {
   const countMinions = createMinionCounter(estate);
   return [
-    implement('GET /audit', async ({ query: { limit: rows, cursor, notes, routine, ...filter }, call }) => {
-      const { after, limit } = parsePageOptions({ limit: rows, cursor });
-      const request = {
-        ...filter,
-        limit,
-        ...(after === undefined ? {} : { after }),
-        ...(notes === 'show' && { with_notes: true }),
-      };
-      const search = (extraFields = {}) => searchAudit(bus, { ...request, ...extraFields }, call);
-      const fallBackTo = (extraFields: object) => (error: unknown) =>
-        error instanceof ColonnadeError && error.code === 'bad_request'
-          ? search(extraFields)
-          : Promise.reject(error);
-      const outcomeFields = notes === 'show' ? { with_outcome: true } : {};
-      const newestFields = {
-        ...(notes === 'show' && { with_cluster: true }),
-        ...(routine === 'omit' && { omit_routine: true }),
-      };
-      // An audit-sink from an earlier release rejects the fields that it doesn't know.
-      const { next, ...page } = await (Object.keys(newestFields).length === 0
-        ? search()
-        : search({ ...outcomeFields, ...newestFields })
-            .catch(fallBackTo(outcomeFields))
-            .catch(fallBackTo({})));
-      return { body: { ...page, next_cursor: encodeCursor(next) } };
-    }),
+    implement(
+      'GET /audit',
+      async ({ query: { limit: rawLimit, cursor, notes, routine, ...filter }, call }) => {
+        const { after, limit } = parsePageOptions({ limit: rawLimit, cursor });
+        const request = {
+          ...filter,
+          limit,
+          ...(after === undefined ? {} : { after }),
+          ...(notes === 'show' && { with_notes: true }),
+        };
+        const search = (extraFields = {}) => searchAudit(bus, { ...request, ...extraFields }, call);
+        const fallBackTo = (extraFields: object) => (error: unknown) =>
+          error instanceof ColonnadeError && error.code === 'bad_request'
+            ? search(extraFields)
+            : Promise.reject(error);
+        const outcomeFields = notes === 'show' ? { with_outcome: true } : {};
+        const newestFields = {
+          ...(notes === 'show' && { with_cluster: true }),
+          ...(routine === 'omit' && { omit_routine: true }),
+        };
+        // An audit-sink from an earlier release rejects the fields that it doesn't know.
+        const { next, ...page } = await (Object.keys(newestFields).length === 0
+          ? search()
+          : search({ ...outcomeFields, ...newestFields })
+              .catch(fallBackTo(outcomeFields))
+              .catch(fallBackTo({})));
+        return { body: { ...page, next_cursor: encodeCursor(next) } };
+      },
+    ),
     implement('GET /health', async ({ principal, call }) => {
       return { body: buildHealthReport(await examine(call), principal) };
     }),

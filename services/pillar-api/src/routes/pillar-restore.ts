@@ -23,7 +23,7 @@ import { assertChecksPassed } from '../pipeline/checks/run.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { RouteDeps } from './deps.ts';
 import { rejectIfGenerated, withExistingPillarPath } from './pillars.ts';
-import { findVersion } from './versions.ts';
+import { requirePillarVersion } from './versions.ts';
 import { toPillarView } from './views.ts';
 
 /**
@@ -37,9 +37,9 @@ export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[
       async ({ principal, actor, params: { pid }, body, conditions, call }) => {
         const current = await findCurrentPillar(estate, pid, conditions);
         await requirePermissionOn(principal, 'pillar:write', current);
-        const version = await findVersion(estate.store, pid, body.tick, 'tick');
+        const version = await requirePillarVersion(estate.store, pid, body.tick, 'tick');
         await requirePastRights(estate, principal, version, current);
-        checkRestorable(version, current);
+        assertRestorable(version, current);
         rejectIfGenerated(version);
         const { isSecret } = version;
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;
@@ -81,10 +81,10 @@ async function requirePastRights(
   version: PillarVersion,
   current: PillarRecord | PillarVersion,
 ): Promise<void> {
-  const past = createPastTargets(estate.store, principal);
+  const pastTargets = createPastTargets(estate.store, principal);
   if ('op' in current)
-    await requirePermissionOn(principal, 'pillar:write', await past.locateVersion(current));
-  const source = await past.locateVersion(version);
+    await requirePermissionOn(principal, 'pillar:write', await pastTargets.locateVersion(current));
+  const source = await pastTargets.locateVersion(version);
   await requirePermissionOn(principal, 'estate:read', source);
   if (source.branch === undefined || !version.isSecret) return;
   if (pillarAad(version) === pillarAad(current)) await requirePermissionOn(principal, 'pillar:write', source);
@@ -123,7 +123,7 @@ async function findCurrentPillar(
  * `unseal` may do.
  * @throws ColonnadeError `conflict`
  */
-function checkRestorable(version: PillarVersion, current: PillarRecord): void {
+function assertRestorable(version: PillarVersion, current: PillarRecord): void {
   if (version.purged)
     throw new ColonnadeError('conflict', 'the value of this version was purged and cannot be recovered');
   if (isWholeSecret(version) === isWholeSecret(current)) return;

@@ -183,11 +183,11 @@ function readContent(
  */
 export async function withExistingPillarPath(
   estate: Estate,
-  place: PillarAddress,
+  address: PillarAddress,
   error: unknown,
 ): Promise<unknown> {
   if (!(error instanceof ColonnadeError) || error.code !== 'already_exists') return error;
-  const { tgtType, tgtId, name, pillarenv } = place;
+  const { tgtType, tgtId, name, pillarenv } = address;
   const existing = await estate.store.findPillar(tgtType, tgtId, name, pillarenv);
   if (existing === undefined) return error;
   return new ColonnadeError('already_exists', `${error.message}: /pillars/${existing.pid}`, { cause: error });
@@ -386,13 +386,15 @@ async function findProposedPillar(deps: RouteDeps, principal: Principal, id: str
   annotateAudit({ [AUDIT_PROPOSAL]: id });
   for (const pillar of [before ?? after, after])
     await requirePermissionOn(principal, 'secret:reveal', pillar);
-  const past = createPastTargets(deps.estate.store, principal);
-  await requirePermissionOn(principal, 'secret:reveal', await past.locateAt(after, since));
+  const pastTargets = createPastTargets(deps.estate.store, principal);
+  await requirePermissionOn(principal, 'secret:reveal', await pastTargets.locateAt(after, since));
   if (isTransfer) {
     // The source's ID may have been reused too. If retention has removed the version, its ancestors are unknown.
     const version = await deps.estate.store.getVersionBefore(pid, since + 1);
-    const place = before ?? after;
-    const source = version ? await past.locateVersion(version) : { ...place, branch: [place.tgtId] };
+    const sourcePillar = before ?? after;
+    const source = version
+      ? await pastTargets.locateVersion(version)
+      : { ...sourcePillar, branch: [sourcePillar.tgtId] };
     await requirePermissionOn(principal, 'secret:reveal', source);
   }
   recordAuditSummary(`${after.name}, as in proposal ${id}`);

@@ -29,7 +29,7 @@ import {
 import { listProposedSecrets } from '../approvals/proposed-secrets.ts';
 import {
   canReadEstate,
-  findAcknowledgeable,
+  findAcknowledgeableProtections,
   findApprovalRefusal,
   findCloseRefusal,
   isAuthor,
@@ -228,7 +228,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         const protections = proposal.protections.map((protection) =>
           toReviewedProtection(protection, emergencies),
         );
-        const ids = findAcknowledgeable(
+        const ids = findAcknowledgeableProtections(
           reviewer,
           { ...proposal, protections },
           await estate.store.listProtections(),

@@ -32,7 +32,7 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         actor,
         door: 'settings',
         mutations: [{ kind: 'protection.put', expect: before?.tick ?? 'absent', record }],
-        events: [changedEvent(id, false)],
+        events: [buildProtectionChangedEvent(id, false)],
       });
       const saved = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
       const view = {
@@ -53,13 +53,13 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
       protections.remove(async ({ id, tick: expect }) => ({
         door: 'settings',
         mutations: [{ kind: 'protection.delete', id, expect }],
-        events: [changedEvent(id, true)],
+        events: [buildProtectionChangedEvent(id, true)],
       })),
     ),
   ];
 }
 
-function changedEvent(id: string, isDeleted: boolean) {
+function buildProtectionChangedEvent(id: string, isDeleted: boolean) {
   return buildEstateEvent('protection.changed', `/protections/${id}`, { id, is_deleted: isDeleted });
 }
 
@@ -102,10 +102,10 @@ async function requireApprovers(
   // With an issuer, the names cannot be checked, because only the issuer knows its users.
   if (people !== undefined || oidc !== undefined) return;
   const liveTokens = (await estate.store.listTokens()).filter((token) => isTokenLive(token, Date.now()));
-  const unknown = approvers.filter((name) => !liveTokens.some(({ sub }) => sub === name));
-  if (approvers.length - unknown.length < approvals)
+  const unknownApprovers = approvers.filter((name) => !liveTokens.some(({ sub }) => sub === name));
+  if (approvers.length - unknownApprovers.length < approvals)
     throw toError(
-      `there would be too few approvers, because no token is named ${unknown.join(' or ')}; create their tokens first`,
+      `there would be too few approvers, because no token is named ${unknownApprovers.join(' or ')}; create their tokens first`,
     );
 }
 

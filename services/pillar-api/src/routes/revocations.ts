@@ -41,7 +41,7 @@ export function revocationRoutes({
       const aliases =
         oidc === undefined ? [] : [...(person?.names ?? [])].filter((name) => name !== record.sub);
       const records = [record, ...aliases.map((name) => buildRecord({ sub: name }))];
-      const others = tokens.filter(
+      const otherRevocations = tokens.filter(
         (token) => isRevocation(token) && !records.some(({ id }) => id === token.id),
       );
       await withdrawProposals(
@@ -53,7 +53,7 @@ export function revocationRoutes({
         },
         [
           ...records.map((revocation) => toPutMutation(revocation, tokens)),
-          ...buildExpiredTokenDeletions(others, dateGuard.trustedNowMs() ?? 0),
+          ...buildExpiredTokenDeletions(otherRevocations, dateGuard.trustedNowMs() ?? 0),
         ],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);

@@ -31,12 +31,19 @@ export function rotateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
       needsIfMatch: true,
       conditions: { ...conditions, ifMatch: conditions.ifMatch ?? '*' },
     });
-    const source = findSource(pillar, body.field);
+    const source = requireRecipeSource(pillar, body.field);
     const dropsPrevious = body.drop_previous === true;
     if (source.recipe.per === 'minion' && body.minion === undefined)
-      return { door: 'rotation', actor, mutations: [rotateAll(source, dropsPrevious)], known: [pillar] };
+      return {
+        door: 'rotation',
+        actor,
+        mutations: [buildRotateAllMutation(source, dropsPrevious)],
+        known: [pillar],
+      };
     const slot =
-      body.minion === undefined ? buildSharedSlot(source) : await findMinionSlot(estate, source, body.minion);
+      body.minion === undefined
+        ? buildSharedSlot(source)
+        : await requireMinionSlot(estate, source, body.minion);
     return {
       door: 'rotation',
       actor,
@@ -52,7 +59,7 @@ export function rotateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
 }
 
 /** @throws ColonnadeError `conflict` | `unprocessable` */
-function findSource(pillar: PillarRecord, field: string | undefined): RecipeSource {
+function requireRecipeSource(pillar: PillarRecord, field: string | undefined): RecipeSource {
   const sources = listRecipeSources(pillar);
   if (sources.length === 0)
     throw new ColonnadeError(
@@ -69,7 +76,7 @@ function findSource(pillar: PillarRecord, field: string | undefined): RecipeSour
 }
 
 /** @throws ColonnadeError `unprocessable` */
-async function findMinionSlot(
+async function requireMinionSlot(
   { store }: Estate,
   source: RecipeSource,
   minion: string,
@@ -79,14 +86,14 @@ async function findMinionSlot(
     throw createFieldError('minion', 'all minions share this value; rotate it without a minion');
   const [master = '', id = ''] = minion.split('/');
   const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], [name]))).flat();
-  const slot = slots.find(({ place }) => place.name === name);
+  const slot = slots.find(({ address }) => address.name === name);
   if (slot === undefined)
     throw createFieldError('minion', 'is not registered or does not receive this pillar');
   return slot;
 }
 
 /** Stores the time of the rotation in the recipe. The generator then replaces the values. */
-function rotateAll({ pillar, marker }: RecipeSource, dropsPrevious: boolean): Mutation {
+function buildRotateAllMutation({ pillar, marker }: RecipeSource, dropsPrevious: boolean): Mutation {
   const rotatedAt = new Date(
     Math.max(Date.now(), (getMarkerTimeMs(marker, 'rotated_at') ?? 0) + 1),
   ).toISOString();

@@ -69,7 +69,7 @@ export function scopeRestoreRoutes({ estate, kms, config }: RouteDeps): readonly
         deps.call = restartCall(config.requestBudgetMs, call);
       }
       if (countChanges(changes) === 0) return buildResponse(body, part, { ...clock, tick: since });
-      checkProposable(actor, part);
+      assertProposable(actor, part);
       assertNoConflicts(changes);
       const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
       const { remove } = changes;
@@ -85,7 +85,7 @@ export function scopeRestoreRoutes({ estate, kms, config }: RouteDeps): readonly
       const env = parseEnv(pillarenv);
       const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
       recordAuditSummary(`${formatQuantity(puts.length + remove.length, 'pillar')} of ${scope}`);
-      const update = puts.filter(({ now }) => now.op !== 'delete');
+      const update = puts.filter(({ current }) => current.op !== 'delete');
       const response = buildResponse(body, { ...part, changes: { ...changes, update } }, result.clock);
       return { body: { ...response.body, warnings } };
     }),
@@ -121,7 +121,7 @@ async function checkParts(
     const { changes } = part;
     if (changes.conflicts.length > 0) return;
     if (countChanges(changes) > 0) {
-      checkProposable(actor, part);
+      assertProposable(actor, part);
       const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
       for (const mutation of await buildMutations(deps, changes.remove, puts))
         byPid.set(getExistingPid(mutation), mutation);
@@ -146,7 +146,7 @@ function toRefusalMessage(error: unknown): string {
 }
 
 /** @throws ColonnadeError `too_large` */
-function checkProposable({ way }: Actor, { next }: RestorePart): void {
+function assertProposable({ way }: Actor, { next }: RestorePart): void {
   if (next === null || way !== 'propose') return;
   const advice = 'restore single pillars with "colonnade pillar restore"';
   throw new ColonnadeError(
@@ -206,12 +206,12 @@ async function buildMutations(
   const mutations = remove.map(
     (current): Mutation => ({ kind: 'pillar.delete', pid: current.pid, expectTick: current.tick }),
   );
-  for (const { past, now } of puts) {
+  for (const { past, current } of puts) {
     const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
     const renewal = await planRenewal(deps.store, { pid, tgtType, tgtId, pillarenv, name, value, isSecret });
     const record =
       shouldGenerate && renewal.generate ? await renewal.generate(deps.kms, deps.call) : renewal.draft;
-    mutations.push({ kind: 'pillar.restore', expectTick: now.tick, record });
+    mutations.push({ kind: 'pillar.restore', expectTick: current.tick, record });
   }
   return mutations;
 }
@@ -229,11 +229,11 @@ function buildResponse(
     dry_run: dryRun,
     etag: buildEtag(pillarenv, clock.incarnation, clock.tick),
     create: changes.create.map(({ past }) => ({ pid: past.pid, name: past.name, version: past.tick })),
-    update: changes.update.map(({ past, now }) => ({
+    update: changes.update.map(({ past, current }) => ({
       pid: past.pid,
       name: past.name,
       version: past.tick,
-      now: now.tick,
+      now: current.tick,
     })),
     delete: changes.remove.map((current) => ({ pid: current.pid, name: current.name, now: current.tick })),
     unchanged: changes.unchanged,

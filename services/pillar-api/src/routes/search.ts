@@ -47,10 +47,12 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
     // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {
       const { scopes } = input.body;
-      const completed = await Promise.all((scopes ?? []).map((scope) => completeScope(estate.store, scope)));
+      const completedScopes = await Promise.all(
+        (scopes ?? []).map((scope) => completeScope(estate.store, scope)),
+      );
       const search = toPillarSearch({
         ...input.body,
-        scopes: scopes && [...new Set([...scopes, ...completed])],
+        scopes: scopes && [...new Set([...scopes, ...completedScopes])],
       });
       return pillars.page(input, input.body, async (page) => {
         // Each slice is searched synchronously, so yield between slices to let other requests run.

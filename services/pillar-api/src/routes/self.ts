@@ -20,11 +20,11 @@ export function selfRoutes({ changes, config }: RouteDeps): readonly Route[] {
   return [
     changesRoute(changes),
     implement('GET /whoami', async ({ principal }) => {
-      const { sub, tokenId, wholeRoles, access, permissions } = principal;
+      const { sub, tokenId, estateWideRoles, access, permissions } = principal;
       const body = {
         sub,
         token_id: tokenId ?? null,
-        roles: [...wholeRoles],
+        roles: [...estateWideRoles],
         scoped_roles: [...access.scoped],
         permissions: [...permissions].sort(),
         identity: principal.identity,

@@ -121,7 +121,7 @@ export function enrollmentRoutes({ estate, kms, telemetry, dateGuard }: RouteDep
         };
         return {
           id: request.sid,
-          key_prefix: (await kms.makeEnrolment(input.principal, request, input.call)).token,
+          key_prefix: (await kms.createEnrollment(input.principal, request, input.call)).token,
         };
       }),
     ),

@@ -11,7 +11,7 @@ import {
   type TransferContext,
 } from '../shared-files/transfer.ts';
 import type { RouteDeps } from './deps.ts';
-import { findOwnMinion, requireIdentity } from './identity.ts';
+import { requireIdentity, requireOwnMinion } from './identity.ts';
 
 /** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
 export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Route[] {
@@ -20,7 +20,7 @@ export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Rout
     { principal, call }: { principal: Principal; call: CallContext },
   ): Promise<TransferContext> => {
     const { identity, token } = requireIdentity(principal);
-    const minion = await findOwnMinion(estate, identity.workload, id);
+    const minion = await requireOwnMinion(estate, identity.workload, id);
     return { stream: bus.sharedFiles, kms, call, minion, token };
   };
   return [

@@ -1,5 +1,5 @@
 import { ColonnadeError, LIMITS, type SignInSettings, toColonnadeError } from '@colonnade/contracts';
-import { createNotConfiguredError, type LoggedClaims } from '@colonnade/identity';
+import { type LoggedClaims, signInNotConfiguredError } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
@@ -73,7 +73,7 @@ function listSignInMethods(settings: SignInSettings | undefined) {
 }
 
 function requireRelyingParty({ relyingParty }: RouteDeps) {
-  if (relyingParty === undefined) throw createNotConfiguredError('sign-in for people');
+  if (relyingParty === undefined) throw signInNotConfiguredError('sign-in for people');
   return relyingParty;
 }
 

@@ -85,8 +85,8 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
     implement('GET /tasks/:task_id', async (input) => {
       const task = await tasks.find(input);
       const isVisible = await createPermissionFilter(input.principal, input.permission);
-      const visible = (await readTaskPillars(estate, task.id)).filter(isVisible);
-      const pillars = visible.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
+      const visiblePillars = (await readTaskPillars(estate, task.id)).filter(isVisible);
+      const pillars = visiblePillars.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
       return { body: { ...toTaskView(task, await estate.incarnation(), Date.now()), pillars } };
     }),
     // A task's state only moves forward, so If-Match is optional.

@@ -9,7 +9,11 @@ import { toCreatePreconditionError } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { parseIdentityBlock } from '../tasks/identity-block.ts';
-import { draftDefaults, readDefaults, toDefaultsConflictError } from '../tasks/template-defaults.ts';
+import {
+  draftTemplateDefaults,
+  readTemplateDefaults,
+  toDefaultsConflictError,
+} from '../tasks/template-defaults.ts';
 import type { RouteDeps } from './deps.ts';
 import { toPillarView, toTemplateView } from './views.ts';
 
@@ -31,7 +35,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
   };
   const readSavedDefaults = async (principal: Principal, templateId: string) => {
     const isVisible = await createPermissionFilter(principal, 'estate:read');
-    return (await readDefaults(estate.store, templateId, principal.sub)).filter(isVisible);
+    return (await readTemplateDefaults(estate.store, templateId, principal.sub)).filter(isVisible);
   };
   const readDefaultsView = async (principal: Principal, templateId: string) => {
     const saved = await readSavedDefaults(principal, templateId);
@@ -97,8 +101,8 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
       'DELETE /tasks/templates/:tpl_id',
       templates.remove(async (template) => {
         const { id, tick } = template;
-        const defaults = { tgtTypes: ['task_tpl'], tgtId: id } as const;
-        const rows = await Array.fromAsync(iterateRows((page) => estate.store.listPillars(defaults, page)));
+        const filter = { tgtTypes: ['task_tpl'], tgtId: id } as const;
+        const rows = await Array.fromAsync(iterateRows((page) => estate.store.listPillars(filter, page)));
         return {
           door: 'task',
           mutations: [
@@ -120,7 +124,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
         saved.filter((pillar) => !pillar.isSecret).map((pillar) => [pillar.name, pillar.value]),
       );
       const secrets = saved.filter((pillar) => pillar.isSecret).map((pillar) => pillar.name);
-      const { schema, applied, leftOut } = await schemas.putDefaults(
+      const { schema, applied, leftOut } = await schemas.applyDefaults(
         principal.rateKey,
         templateSchema,
         values,
@@ -139,7 +143,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
       const { id } = await templates.find({ ...input, permission: 'estate:read' });
       for (const { name } of body.pillars) requireNamePermission(principal, name);
       const change = { pillars: body.pillars, remove: body.remove ?? [] };
-      const mutations = await draftDefaults({ store: estate.store, kms }, input, id, change);
+      const mutations = await draftTemplateDefaults({ store: estate.store, kms }, input, id, change);
       if (mutations.length > 0) {
         await estate.submit({ door: 'task', actor: input.actor, mutations }).catch((error) => {
           throw toDefaultsConflictError(error);

@@ -152,8 +152,8 @@ async function deleteToken(
   let expect = token.tick;
   if (token.roles.includes('admin')) {
     const expireMutation = { kind: 'token.put', expect, record: expireToken(token) } as const;
-    const needsOther = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
-    const adminGuard = needsOther
+    const needsAnyAdmin = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
+    const adminGuard = needsAnyAdmin
       ? await buildAnyAdminGuard(estate, token)
       : buildCallerAdminGuard(principal, token);
     expect = (await write([adminGuard, expireMutation])).clock.tick;

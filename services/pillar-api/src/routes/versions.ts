@@ -32,12 +32,12 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
   return [
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
       const isVisible = await createPermissionFilter(principal, permission);
-      const past = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargets(estate.store, principal);
       const { after, limit } = parsePageOptions(query);
       const { rows, next } = await fillPage(
         { after: parseCursorTick(after), limit },
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
-        async (version) => isVisible(await past.locateVersion(version)),
+        async (version) => isVisible(await pastTargets.locateVersion(version)),
         ({ tick }) => tick,
         toDisplayContent,
       );
@@ -48,23 +48,23 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
       const version = await estate.store.getVersion(params.pid, Number(params.tick));
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
-      const past = createPastTargets(estate.store, principal);
-      await requirePermissionOn(principal, permission, await past.locateVersion(version));
+      const pastTargets = createPastTargets(estate.store, principal);
+      await requirePermissionOn(principal, permission, await pastTargets.locateVersion(version));
       return { body: (await buildVersionViews([version]))[0] };
     }),
     implement('GET /pillars/:pid/diff', async ({ principal, permission, params, query }) => {
       const newest = await estate.store.getVersion(params.pid);
       if (newest === undefined) throw pillarNotFoundError();
       const find = (tick: string, field: string) =>
-        findVersion(estate.store, newest.pid, Number(tick), field);
+        requirePillarVersion(estate.store, newest.pid, Number(tick), field);
       const to = query.to === undefined ? newest : await find(query.to, 'to');
       const from =
         query.from === undefined
           ? ((await estate.store.getVersionBefore(to.pid, to.tick)) ?? to)
           : await find(query.from, 'from');
-      const past = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargets(estate.store, principal);
       for (const version of [from, to])
-        await requirePermissionOn(principal, permission, await past.locateVersion(version));
+        await requirePermissionOn(principal, permission, await pastTargets.locateVersion(version));
       return { body: toDiffView(from, to) };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
@@ -93,12 +93,12 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
     }),
     implement('GET /history/deleted', async ({ principal, permission, query }) => {
       const isVisible = await createPermissionFilter(principal, permission);
-      const past = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargets(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
         parsePageOptions(query),
         // Yield between slices of the history so that other requests can run.
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
-        async (version) => isVisible(await past.locateVersion(version)),
+        async (version) => isVisible(await pastTargets.locateVersion(version)),
         ({ pid }) => pid,
         toDisplayContent,
       );
@@ -142,7 +142,7 @@ function parseCursorTick(after: string | undefined): number | undefined {
 }
 
 /** @throws ColonnadeError `unprocessable` if the version never existed or retention has removed it */
-export async function findVersion(
+export async function requirePillarVersion(
   store: Pick<EstateStore, 'getVersion'>,
   pid: string,
   tick: number,

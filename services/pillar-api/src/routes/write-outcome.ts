@@ -40,24 +40,25 @@ export async function describeWrite(
   const changes = listChanges(pillarChange);
   const owner = await findDriftedRepository(deps.store, pillarChange);
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
-  const readsAll = actor.request?.principal.access.estateWide.has('estate:read') === true;
+  const canReadEstate = actor.request?.principal.access.estateWide.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
-  const isCounted = readsAll && !actor.omitsAffected && !isRotation(getOutline(before), getOutline(after));
+  const isCounted =
+    canReadEstate && !actor.omitsAffected && !isRotation(getOutline(before), getOutline(after));
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
   const fullCount = isCounted
     ? await countMinions(deps, mutations, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
     : undefined;
-  const isSampled = readsAll && fullCount === undefined && after !== undefined && isMapping(after.value);
+  const isSampled = canReadEstate && fullCount === undefined && after !== undefined && isMapping(after.value);
   const comparison = isSampled
     ? await countMinions(deps, mutations, deadline, () => sampleMinions(deps.store, after))
     : fullCount;
   return {
     verb,
-    pillar: toPlaceView(pillar),
-    former: before && after && toPlaceView(before),
+    pillar: toPillarSummary(pillar),
+    former: before && after && toPillarSummary(before),
     changes: changes.slice(0, MAX_LISTED_CHANGES),
     changes_more: Math.max(0, changes.length - MAX_LISTED_CHANGES),
-    repository: owner === undefined ? undefined : { id: readsAll ? owner : undefined },
+    repository: owner === undefined ? undefined : { id: canReadEstate ? owner : undefined },
     ...fullCount,
     warnings: [...warnings.map(({ detail }) => detail), ...(comparison?.warnings ?? [])],
   };
@@ -72,7 +73,7 @@ function classifyWrite({ before, after, isRestored }: PillarChange): WriteOutcom
   return isRotation(getOutline(before), getOutline(after)) ? 'rotated' : 'changed';
 }
 
-function toPlaceView(pillar: PillarDraft): WriteOutcome['pillar'] {
+function toPillarSummary(pillar: PillarDraft): WriteOutcome['pillar'] {
   const { name, tgtType, tgtId, pillarenv, value } = pillar;
   const hidden = readOutline(value)?.hidden ?? false;
   return {
@@ -121,8 +122,8 @@ async function countMinions(
       minionScopes: await sample?.(),
       checksAllPillars: true,
       onWarnings: (mergeWarnings) => warnings.push(...mergeWarnings.map(({ detail }) => detail)),
-      onCoverage(coverageGetter) {
-        getCoverage = coverageGetter;
+      onCoverage(lookup) {
+        getCoverage = lookup;
       },
     });
     const commonChange = changes.find((row) => row.count === count);

@@ -27,7 +27,7 @@ export type SchemaAdditions = {
    * Copies of schemas, each with its own edits. The originals already apply at this location, so the copies add no
    * constraints.
    */
-  copies: { of: string; edits: SchemaEdits }[];
+  copies: { source: string; edits: SchemaEdits }[];
 };
 
 /** Any more copies would make the schema unreadable. */
@@ -44,32 +44,36 @@ export function planDefaultEdits(validator: SchemaValidator, defaults: TemplateD
   return placeDefaults({ validator, defaults, budget }, '', [...defaults.keys()], false);
 }
 
-type Search = { validator: SchemaValidator; defaults: TemplateDefaults; budget: { copies: number } };
+type PlacementContext = {
+  validator: SchemaValidator;
+  defaults: TemplateDefaults;
+  budget: { copies: number };
+};
 
 /** @param isCopy whether this is a copy, which can be edited freely because nothing refers to it */
 function placeDefaults(
-  search: Search,
+  context: PlacementContext,
   location: string,
   names: readonly string[],
   isCopy: boolean,
 ): SchemaEdits {
   const edits: SchemaEdits = { inPlace: new Map(), additions: new Map(), placed: new Set() };
-  if (!isCopy && search.validator.index.isTarget(location)) {
-    placeAlongside(search, edits, location, location, names);
+  if (!isCopy && context.validator.index.isTarget(location)) {
+    placeAlongside(context, edits, location, location, names);
     return edits;
   }
   const pending = new Set(
-    names.filter((name) => declaresPropertyInAnyBranch(search.validator, location, name)),
+    names.filter((name) => declaresPropertyInAnyBranch(context.validator, location, name)),
   );
-  placeOnProperties(search, edits, location, pending, isCopy);
-  placeInUnconditional(search, edits, location, pending, isCopy);
-  placeInBranches(search, edits, location, pending, isCopy);
+  placeOnProperties(context, edits, location, pending, isCopy);
+  placeInUnconditional(context, edits, location, pending, isCopy);
+  placeInBranches(context, edits, location, pending, isCopy);
   return edits;
 }
 
 /** Places the names that are direct properties of this schema, and removes them from `pending`. */
 function placeOnProperties(
-  { validator, defaults }: Search,
+  { validator, defaults }: PlacementContext,
   edits: SchemaEdits,
   location: string,
   pending: Set<string>,
@@ -90,13 +94,13 @@ function placeOnProperties(
  * Descends into the schemas that always apply along with this one. A name placed there is not searched for elsewhere.
  */
 function placeInUnconditional(
-  search: Search,
+  context: PlacementContext,
   edits: SchemaEdits,
   location: string,
   pending: Set<string>,
   isCopy: boolean,
 ): void {
-  const { validator } = search;
+  const { validator } = context;
   const ref = validator.index.getRefTarget(location);
   const unconditional = listUnconditionalSchemas(validator, location);
   for (const next of unconditional) {
@@ -110,23 +114,23 @@ function placeInUnconditional(
     );
     const names = [...directNames, ...branchNames];
     if (names.length === 0) continue;
-    if (next === ref) placeAlongside(search, edits, location, next, names);
-    else mergeEdits(edits, placeDefaults(search, next, names, isCopy));
+    if (next === ref) placeAlongside(context, edits, location, next, names);
+    else mergeEdits(edits, placeDefaults(context, next, names, isCopy));
   }
 }
 
 function placeInBranches(
-  search: Search,
+  context: PlacementContext,
   edits: SchemaEdits,
   location: string,
   pending: ReadonlySet<string>,
   isCopy: boolean,
 ): void {
-  const { validator, defaults } = search;
+  const { validator, defaults } = context;
   for (const branch of listBranchGroups(validator, location).flat()) {
     const names = [...pending].filter((name) => declaresPropertyInAnyBranch(validator, branch, name));
     if (names.length === 0 || !isBranchCompatible(validator, branch, defaults)) continue;
-    mergeEdits(edits, placeDefaults(search, branch, names, isCopy));
+    mergeEdits(edits, placeDefaults(context, branch, names, isCopy));
   }
 }
 
@@ -135,13 +139,13 @@ function placeInBranches(
  * it, and the rest go into a copy.
  */
 function placeAlongside(
-  search: Search,
+  context: PlacementContext,
   edits: SchemaEdits,
   location: string,
   source: string,
   names: readonly string[],
 ): void {
-  const { validator, defaults, budget } = search;
+  const { validator, defaults, budget } = context;
   const branchNames: string[] = [];
   for (const name of names) {
     if (!declaresProperty(validator, source, name)) branchNames.push(name);
@@ -152,9 +156,9 @@ function placeAlongside(
   }
   if (branchNames.length === 0 || budget.copies === 0) return;
   budget.copies -= 1;
-  const copyEdits = placeDefaults(search, source, branchNames, true);
+  const copyEdits = placeDefaults(context, source, branchNames, true);
   if (copyEdits.placed.size === 0) return;
-  ensureAdditions(edits, location).copies.push({ of: source, edits: copyEdits });
+  ensureAdditions(edits, location).copies.push({ source, edits: copyEdits });
   for (const name of copyEdits.placed) edits.placed.add(name);
 }
 

@@ -1,9 +1,4 @@
-import {
-  toOrderedObject as objectOfEntries,
-  orderedEntries,
-  type Value,
-  type ValueObject,
-} from '@colonnade/value';
+import { orderedEntries, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { isObject, iterateSubschemas, joinPointer, toUriFragment } from './keywords.ts';
 import type { SchemaAdditions, SchemaEdits } from './place-defaults.ts';
 import type { SchemaIndex } from './schema-index.ts';
@@ -98,15 +93,15 @@ function copySchema(schema: ValueObject): ValueObject {
 }
 
 function copyObject(fields: ValueObject): ValueObject {
-  return objectOfEntries(orderedEntries(fields));
+  return toOrderedObject(orderedEntries(fields));
 }
 
 function buildAdditions(context: BuildContext, { properties, copies }: SchemaAdditions): Value[] {
-  const added: Value[] = copies.map(({ of, edits }) => buildCopy(context, of, edits));
+  const added: Value[] = copies.map(({ source, edits }) => buildCopy(context, source, edits));
   if (properties.size === 0) return added;
-  const carriers = copyObject({});
-  for (const [name, value] of properties) carriers[name] = copyObject({ default: value });
-  return [...added, copyObject({ properties: carriers })];
+  const defaultProperties = copyObject({});
+  for (const [name, value] of properties) defaultProperties[name] = copyObject({ default: value });
+  return [...added, copyObject({ properties: defaultProperties })];
 }
 
 /** Copies a schema without its definitions, because references still point to the originals. */
@@ -131,7 +126,7 @@ function appendSchemas(
   const existing = allOf as Value[];
   if (ref === undefined) return copyObject({ ...rest, allOf: [...existing, ...added] });
   // A copy of the reference's target replaces the reference.
-  const isReplaced = copies.some(({ of }) => of === index.getRefTarget(location));
+  const isReplaced = copies.some(({ source }) => source === index.getRefTarget(location));
   if (isReplaced) return copyObject({ ...rest, allOf: [...existing, ...added] });
   // Draft-07 ignores keywords next to `$ref`.
   if (index.dialect === '07') return copyObject({ ...rest, allOf: [copyObject({ $ref: ref }), ...added] });

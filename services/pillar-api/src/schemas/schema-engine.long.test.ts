@@ -16,25 +16,25 @@ test('aborts a pattern that would run forever, and still answers later requests'
   const refused = { code: 'unprocessable', field: 'schema' };
   await Promise.all([assert.rejects(stuck, timeoutError), assert.rejects(wrong, refused)]);
   assert.deepEqual(await queued, []);
-  await assert.rejects(schemas.putDefaults('one', schema, new Map([['x', long]])), timeoutError);
-  const { applied } = await schemas.putDefaults('one', schema, new Map([['x', 'a']]));
+  await assert.rejects(schemas.applyDefaults('one', schema, new Map([['x', long]])), timeoutError);
+  const { applied } = await schemas.applyDefaults('one', schema, new Map([['x', 'a']]));
   assert.deepEqual(applied, ['x']);
 });
 
 test('keeps rejecting a request that timed out, but accepts others for the same schema', async () => {
   await using schemas = createSchemaEngine({ waitLimitMs: 15_000 });
   const schema = fromPlain({ properties: { x: slow } });
-  const putDefault = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
-  const first = putDefault(long);
-  const others = Array.from({ length: 15 }, () => putDefault(long));
+  const applyDefault = (value: string) => schemas.applyDefaults('one', schema, new Map([['x', value]]));
+  const first = applyDefault(long);
+  const others = Array.from({ length: 15 }, () => applyDefault(long));
   const order: string[] = [];
   void first.catch(() => order.push('first'));
   // This request is queued last, and would time out waiting if all the others actually ran.
-  const good = putDefault('aa').then(() => order.push('good'));
+  const good = applyDefault('aa').then(() => order.push('good'));
   await Promise.all([first, ...others].map((pending) => assert.rejects(pending, timeoutError)));
   await good;
   assert.deepEqual(order, ['first', 'good']);
-  await assert.rejects(putDefault(long), timeoutError);
+  await assert.rejects(applyDefault(long), timeoutError);
 });
 
 test('callers take turns, so a slow caller delays another by only one turn', async () => {

@@ -40,10 +40,10 @@ export type SchemaEngine = AsyncDisposable & {
    * See `applyDefaults` in with-defaults.ts.
    * @throws ColonnadeError as for `check`
    */
-  putDefaults(
+  applyDefaults(
     caller: string,
     schema: Value,
-    saved: TemplateDefaults,
+    savedDefaults: TemplateDefaults,
   ): Promise<{ schema: Value; applied: string[]; leftOut: SkippedDefault[] }>;
 };
 
@@ -167,8 +167,11 @@ function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaRe
       const result = await run(caller, { kind: 'cases', ...cases });
       return 'cases' in result ? result.cases : [];
     },
-    async putDefaults(caller: string, schema: Value, saved: TemplateDefaults) {
-      const texts = [...saved].map(([name, value]): [string, string] => [name, stringifyOrdered(value)]);
+    async applyDefaults(caller: string, schema: Value, savedDefaults: TemplateDefaults) {
+      const texts = [...savedDefaults].map(([name, value]): [string, string] => [
+        name,
+        stringifyOrdered(value),
+      ]);
       const result = await run(caller, { kind: 'put', schema: stringifyOrdered(schema), saved: texts });
       if (!('schema' in result)) throw new ColonnadeError('internal', 'the schema thread returned no schema');
       return { ...result, schema: parseValue(result.schema, { maxDepth: 512 }) };

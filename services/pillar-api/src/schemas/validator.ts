@@ -46,7 +46,7 @@ const OPTIONS = {
   inlineRefs: false,
 } as const;
 
-const NO_SECRET: KeywordDefinition = {
+const SECRET_KEYWORD_DEFINITION: KeywordDefinition = {
   keyword: SECRET_KEYWORD,
   type: 'string',
   schemaType: 'boolean',
@@ -111,7 +111,7 @@ function createAjv(dialect: SchemaDialect, overrides: Pick<Options, 'allErrors' 
     meta: false,
     validateSchema: false,
     addUsedSchema: false,
-    keywords: [NO_SECRET],
+    keywords: [SECRET_KEYWORD_DEFINITION],
     ...overrides,
   };
   return dialect === '07' ? new Ajv(options) : new Ajv2020(options);

@@ -7,7 +7,7 @@ import { applyDefaults } from './with-defaults.ts';
 
 const DRAFT_07 = 'http://json-schema.org/draft-07/schema#';
 
-function put(schema: unknown, defaults: Record<string, unknown>) {
+function applyPlainDefaults(schema: unknown, defaults: Record<string, unknown>) {
   const saved = new Map(Object.entries(defaults).map(([name, value]) => [name, fromPlain(value)]));
   const result = applyDefaults(compileSchema(fromPlain(schema)), saved);
   compileSchema(result.schema);
@@ -38,11 +38,11 @@ describe('with-defaults', () => {
       properties: { port: { ...port, default: 1 }, on: true },
       required: ['on'],
     };
-    const { schema: out, applied, leftOut } = put(schema, { port: 80, on: false });
+    const { schema: out, applied, leftOut } = applyPlainDefaults(schema, { port: 80, on: false });
     const properties = { port: { ...port, default: 80 }, on: { default: false } };
     assert.deepEqual(out, { ...schema, properties });
     assert.deepEqual([applied, leftOut], [['port', 'on'], []]);
-    assert.deepEqual(put(schema, {}).schema, schema);
+    assert.deepEqual(applyPlainDefaults(schema, {}).schema, schema);
   });
 
   test('preserves integers, floats and big integers', () => {
@@ -67,7 +67,7 @@ describe('with-defaults', () => {
       schema: out,
       applied,
       leftOut,
-    } = put(schema, { port: 0, name: 1, kind: 'b', x: 'aaa', other: 1 });
+    } = applyPlainDefaults(schema, { port: 0, name: 1, kind: 'b', x: 'aaa', other: 1 });
     assert.deepEqual(out, schema);
     assert.deepEqual(applied, []);
     assert.deepEqual(leftOut, [
@@ -75,25 +75,26 @@ describe('with-defaults', () => {
       { name: 'other', reason: 'no_property' },
     ]);
     assert.deepEqual(
-      put({ ...schema, allOf: [{ properties: { port: { minimum: 90 } } }] }, { port: 80 }).applied,
+      applyPlainDefaults({ ...schema, allOf: [{ properties: { port: { minimum: 90 } } }] }, { port: 80 })
+        .applied,
       [],
     );
     const closed = { properties: { port }, allOf: [{ additionalProperties: false }] };
-    assert.equal(put(closed, { port: 80 }).leftOut[0]?.reason, 'breaks_schema');
+    assert.equal(applyPlainDefaults(closed, { port: 80 }).leftOut[0]?.reason, 'breaks_schema');
   });
 
   test('never puts the defaults of one branch into another', () => {
     const branch = (kind: string) => ({ properties: { kind: { const: kind }, port }, required: ['kind'] });
     for (const keyword of ['oneOf', 'anyOf']) {
       const schema = { [keyword]: [branch('a'), branch('b')] };
-      const { schema: out, applied } = put(schema, { kind: 'b', port: 80 });
+      const { schema: out, applied } = applyPlainDefaults(schema, { kind: 'b', port: 80 });
       const chosen = {
         ...branch('b'),
         properties: { kind: { const: 'b', default: 'b' }, port: { ...port, default: 80 } },
       };
       assert.deepEqual(out, { [keyword]: [branch('a'), chosen] });
       assert.deepEqual(applied, ['kind', 'port']);
-      const conflicting = put(
+      const conflicting = applyPlainDefaults(
         {
           [keyword]: [
             { properties: { x: {} }, additionalProperties: false },
@@ -113,7 +114,7 @@ describe('with-defaults', () => {
   test('a property outside the branches gets its default there, and selects the branch', () => {
     const branch = (kind: string) => ({ properties: { kind: { const: kind }, port } });
     const schema = { properties: { kind: { type: 'string' } }, oneOf: [branch('a'), branch('b')] };
-    const { schema: out } = put(schema, { kind: 'a', port: 80 });
+    const { schema: out } = applyPlainDefaults(schema, { kind: 'a', port: 80 });
     assert.deepEqual(out, {
       properties: { kind: { type: 'string', default: 'a' } },
       oneOf: [{ properties: { kind: { const: 'a' }, port: { ...port, default: 80 } } }, branch('b')],
@@ -128,28 +129,28 @@ describe('with-defaults', () => {
       then: { properties: { port } },
       else: { properties: { path: { type: 'string' }, port: { maximum: 9 } } },
     };
-    const a = put(schema, { kind: 'a', port: 80 }).schema as Record<string, unknown>;
+    const a = applyPlainDefaults(schema, { kind: 'a', port: 80 }).schema as Record<string, unknown>;
     assert.deepEqual(a.then, { properties: { port: { ...port, default: 80 } } });
     assert.deepEqual([a.if, a.else], [schema.if, schema.else]);
-    const b = put(schema, { kind: 'b', port: 5, path: '/' });
+    const b = applyPlainDefaults(schema, { kind: 'b', port: 5, path: '/' });
     const out = b.schema as typeof schema;
     assert.deepEqual([out.if, out.then], [schema.if, schema.then]);
     assert.deepEqual(out.else.properties, {
       path: { type: 'string', default: '/' },
       port: { maximum: 9, default: 5 },
     });
-    assert.deepEqual(put(schema, { kind: 'a', path: '/' }).leftOut, [
+    assert.deepEqual(applyPlainDefaults(schema, { kind: 'a', path: '/' }).leftOut, [
       { name: 'path', reason: 'other_branch' },
     ]);
   });
 
   test('puts a default next to a reference, where other users of its target do not see it', () => {
     const schema = { $ref: '#/$defs/node', $defs: { node } };
-    const { schema: out, applied } = put(schema, { port: 80 });
+    const { schema: out, applied } = applyPlainDefaults(schema, { port: 80 });
     assert.deepEqual(applied, ['port']);
     assert.deepEqual(out, { ...schema, allOf: [{ properties: { port: { default: 80 } } }] });
     const old = { $schema: DRAFT_07, $ref: '#/definitions/a', definitions: { a: { properties: { port } } } };
-    assert.deepEqual(put(old, { port: 80 }).schema, {
+    assert.deepEqual(applyPlainDefaults(old, { port: 80 }).schema, {
       $schema: DRAFT_07,
       definitions: old.definitions,
       allOf: [{ $ref: '#/definitions/a' }, { properties: { port: { default: 80 } } }],
@@ -162,7 +163,7 @@ describe('with-defaults', () => {
       title: 't',
       properties: { port, child: { $ref: '#' }, first: { $ref: '#/properties/port' } },
     };
-    const { schema: out } = put(schema, { port: 80, first: 7 });
+    const { schema: out } = applyPlainDefaults(schema, { port: 80, first: 7 });
     assert.deepEqual(out, {
       $id: 'urn:x',
       title: 't',
@@ -172,7 +173,7 @@ describe('with-defaults', () => {
       ],
     });
     const shared = { properties: { port, other: { $ref: '#/properties/port' } } };
-    assert.deepEqual(put(shared, { port: 80 }).schema, {
+    assert.deepEqual(applyPlainDefaults(shared, { port: 80 }).schema, {
       ...shared,
       allOf: [{ properties: { port: { default: 80 } } }],
     });
@@ -180,12 +181,15 @@ describe('with-defaults', () => {
 
   test('a property that is a reference keeps it, and its target is unchanged', () => {
     const schema = { properties: { a: { $ref: '#/$defs/p' }, b: { $ref: '#/$defs/p' } }, $defs: { p: port } };
-    const { schema: out } = put(schema, { a: 80 });
+    const { schema: out } = applyPlainDefaults(schema, { a: 80 });
     const a = { $ref: '#/$defs/p', default: 80 };
     assert.deepEqual(out, { ...schema, properties: { ...schema.properties, a } });
     const old = { $schema: DRAFT_07, properties: schema.properties, $defs: { p: port } };
     const wrapped = { allOf: [{ $ref: '#/$defs/p' }], default: 80 };
-    assert.deepEqual(put(old, { a: 80 }).schema, { ...old, properties: { ...old.properties, a: wrapped } });
+    assert.deepEqual(applyPlainDefaults(old, { a: 80 }).schema, {
+      ...old,
+      properties: { ...old.properties, a: wrapped },
+    });
   });
 
   test('copies referenced branches, and keeps the original for its other users', () => {
@@ -194,7 +198,7 @@ describe('with-defaults', () => {
       oneOf: [{ properties: { port } }, { properties: { path: { type: 'string' } } }],
     };
     const schema = { $ref: '#either', properties: { twin: { $ref: '#/$defs/either' } }, $defs: { either } };
-    const { schema: out } = put(schema, { port: 80 });
+    const { schema: out } = applyPlainDefaults(schema, { port: 80 });
     const [first, second] = either.oneOf;
     const copy = { oneOf: [{ properties: { port: { ...port, default: 80 } } }, second] };
     assert.ok(first);

@@ -51,8 +51,8 @@ function runBatch(jobs: readonly SchemaJob[]): SchemaResult {
 function runCases({ schema, former, cases }: ValidationCases): SchemaResult {
   const validator = getReliableValidator(schema);
   return {
-    cases: cases.map((schemaCase) =>
-      findNewViolations(validator, () => getReliableValidator(former), schemaCase),
+    cases: cases.map((validationCase) =>
+      findNewViolations(validator, () => getReliableValidator(former), validationCase),
     ),
   };
 }

@@ -29,13 +29,13 @@ export async function sealForStore(
   try {
     await kms.verify(caller.principal, context, value, caller.call);
   } catch (error) {
-    throw toInvalidValueError(error);
+    throw toInvalidCiphertextError(error);
   }
   return value;
 }
 
 /** Reports a decryption failure as a problem with the client's value rather than a stored one. */
-export function toInvalidValueError(error: unknown): unknown {
+export function toInvalidCiphertextError(error: unknown): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(error.code)) return error;
   const reason =

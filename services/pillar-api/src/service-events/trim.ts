@@ -50,23 +50,23 @@ export async function trimHandledEvents(
         limit: 1,
         subject,
       });
-      const handled = Math.min(
+      const handledSeq = Math.min(
         space.lastSeq,
         findSlowestReader(readers, service)?.handledUntil(service) ?? 0,
       );
-      return { subject, handled, oldest: oldest?.seq ?? Number.POSITIVE_INFINITY };
+      return { subject, handledSeq, oldestSeq: oldest?.seq ?? Number.POSITIVE_INFINITY };
     }),
   );
-  const removable = services.filter(({ oldest, handled }) => oldest <= handled);
+  const removable = services.filter(({ oldestSeq, handledSeq }) => oldestSeq <= handledSeq);
   if (removable.length === 0) return false;
-  const fromSeq = Math.min(...removable.map(({ oldest }) => oldest));
+  const fromSeq = Math.min(...removable.map(({ oldestSeq }) => oldestSeq));
   const untilSeq = fromSeq + Math.floor((space.lastSeq - fromSeq) * MAX_TRIM_FRACTION);
   // Without a subject filter, the server can drop whole files.
-  if (services.every(({ handled }) => handled >= untilSeq))
+  if (services.every(({ handledSeq }) => handledSeq >= untilSeq))
     await bus.trimStream(SERVICE_EVENTS_STREAM, untilSeq);
   else
-    for (const { subject, handled, oldest } of removable)
-      if (oldest <= untilSeq)
-        await bus.trimStream(SERVICE_EVENTS_STREAM, Math.min(untilSeq, handled), subject);
+    for (const { subject, handledSeq, oldestSeq } of removable)
+      if (oldestSeq <= untilSeq)
+        await bus.trimStream(SERVICE_EVENTS_STREAM, Math.min(untilSeq, handledSeq), subject);
   return true;
 }

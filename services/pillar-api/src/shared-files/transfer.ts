@@ -95,8 +95,8 @@ export async function putPiece(
   data: Buffer,
 ): Promise<void> {
   const { size, expiresAtMs } = findUpload(await readSharedFiles(stream, minion), id);
-  const expected = Math.min(LIMITS.sharedFilePieceBytes, size - index * LIMITS.sharedFilePieceBytes);
-  if (expected <= 0 || data.length !== expected + TAG_BYTES)
+  const expectedBytes = Math.min(LIMITS.sharedFilePieceBytes, size - index * LIMITS.sharedFilePieceBytes);
+  if (expectedBytes <= 0 || data.length !== expectedBytes + TAG_BYTES)
     throw new ColonnadeError('unprocessable', `piece ${index} does not match the size of the file`);
   await stream.put(`piece.${id}.${index}`, data, expiresAtMs);
 }

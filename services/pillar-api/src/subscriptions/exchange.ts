@@ -30,7 +30,7 @@ import { readInboxReaders } from './readers.ts';
 import { trackReadyInboxes } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, serializeSubscription } from './subscriber.ts';
-import { checkWebhook, deriveWebhookSecret } from './webhook.ts';
+import { assertWebhookAllowed, deriveWebhookSecret } from './webhook.ts';
 
 type ExchangeDeps = IntakeDeps & {
   store: EstateStore;
@@ -109,11 +109,11 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
      * Reads each subscriber's position in the service event stream.
      * @throws ColonnadeError `unavailable`
      */
-    readInboxReaders: (ends: StreamBounds) =>
+    readInboxReaders: (bounds: StreamBounds) =>
       readInboxReaders(
         deps.store,
         connection.exchange?.isConnected() ? connection.exchange : undefined,
-        ends,
+        bounds,
       ),
     /** @throws ColonnadeError `bus_unavailable` */
     ping: () => withExchange(connection, (exchange) => exchange.ping()),
@@ -123,7 +123,8 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
      */
     async plan(subscription: Subscription, previous?: Subscriber): Promise<string> {
       requireAccess();
-      if (subscription.webhook !== undefined) checkWebhook(subscription.webhook, config.webhookOrigins);
+      if (subscription.webhook !== undefined)
+        assertWebhookAllowed(subscription.webhook, config.webhookOrigins);
       return await serializeSubscription(deps.bus, subscription, previous);
     },
     /**

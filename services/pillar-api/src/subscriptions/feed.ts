@@ -61,7 +61,7 @@ export async function openFeed(
   const isWanted = (source: SourceStream) =>
     wants.events.some((pattern) => pattern.includes(':') === (source === SERVICE_EVENTS_STREAM));
   const isBehind = (source: SourceStream) =>
-    position[source].seq < (scan.getScanned(source)?.ends.lastSeq ?? 0);
+    position[source].seq < (scan.getScanned(source)?.bounds.lastSeq ?? 0);
 
   const select = async (source: SourceStream, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
@@ -89,37 +89,37 @@ export async function openFeed(
     inboxCapacity.recordAdded(batch);
     telemetry.delivered(service, events.length);
   };
-  const countAhead = async (source: SourceStream, { ends, pages }: ScannedStream) => {
+  const countAhead = async (source: SourceStream, { bounds, pages }: ScannedStream) => {
     const afterSeq = getLastScannedSeq(progress, source);
-    const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
+    const { page, untilSeq } = await pages.read({ afterSeq, endSeq: bounds.lastSeq, limit: LIMITS.pageRows });
     if (untilSeq === afterSeq) return false;
     const ranges = addPageToBacklog(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
     const seq = ranges.length > 0 ? position[source].seq : untilSeq;
-    bookmark.move(source, { seq, atMs: ends.createdMs, ranges });
+    bookmark.move(source, { seq, atMs: bounds.createdMs, ranges });
     return true;
   };
-  const copy = async (source: SourceStream, { ends, pages }: ScannedStream, freeSlots: number) => {
+  const copy = async (source: SourceStream, { bounds, pages }: ScannedStream, freeSlots: number) => {
     const { seq } = position[source];
     const [first, ...rest] = backlog[source] ?? [];
     const range = {
       afterSeq: seq,
-      endSeq: first?.untilSeq ?? ends.lastSeq,
+      endSeq: first?.untilSeq ?? bounds.lastSeq,
       limit: Math.min(freeSlots, LIMITS.pageRows),
     };
     // No other feed needs the pages of a backlog.
     const { page, untilSeq } = await (first ? readStreamPage(bus, source, range) : pages.read(range));
     if (untilSeq === seq) return false;
-    const { left, missed } = first
+    const { remainingRanges, missed } = first
       ? subtractPageFromBacklog([first, ...rest], page, untilSeq)
-      : { left: [], missed: untilSeq - seq - page.length };
+      : { remainingRanges: [], missed: untilSeq - seq - page.length };
     const events = await select(source, page);
     await enqueue(source, missed, events);
     const isRoutine = first === undefined && missed === 0 && events.length < freeSlots;
     bookmark.move(source, {
       seq: untilSeq,
-      atMs: page.at(-1)?.storedAtMs ?? ends.createdMs,
-      ranges: left,
-      share: isRoutine ? toCapacityShare(estimatePageBytes(page), ends) : undefined,
+      atMs: page.at(-1)?.storedAtMs ?? bounds.createdMs,
+      ranges: remainingRanges,
+      share: isRoutine ? toCapacityShare(estimatePageBytes(page), bounds) : undefined,
       hasDelivered: events.length > 0,
     });
     return true;
@@ -129,18 +129,18 @@ export async function openFeed(
     if (!isStreamLikelyReplaced(await bus.readStreamBounds(source), progress, source)) return false;
     await pause(CLUSTER_SKEW_MS, signal);
     signal.throwIfAborted();
-    const ends = await bus.readStreamBounds(source);
-    if (!isStreamLikelyReplaced(ends, progress, source)) return false;
+    const bounds = await bus.readStreamBounds(source);
+    if (!isStreamLikelyReplaced(bounds, progress, source)) return false;
     if (isWanted(source)) await enqueue(source, null, []);
-    bookmark.move(source, { seq: Math.max(0, ends.firstSeq - 1), atMs: ends.createdMs });
+    bookmark.move(source, { seq: Math.max(0, bounds.firstSeq - 1), atMs: bounds.createdMs });
     return true;
   };
   /** Returns whether the feed has moved. */
   const step = async (source: SourceStream): Promise<boolean> => {
     const scanned = scan.getScanned(source);
     if (scanned === undefined || signal.aborted) return false;
-    const { lastSeq, createdMs } = scanned.ends;
-    if (isStreamLikelyReplaced(scanned.ends, progress, source)) return await restartIfReplaced(source);
+    const { lastSeq, createdMs } = scanned.bounds;
+    if (isStreamLikelyReplaced(scanned.bounds, progress, source)) return await restartIfReplaced(source);
     if (!isBehind(source)) return false;
     if (!isWanted(source)) {
       bookmark.move(source, { seq: lastSeq, atMs: createdMs });
@@ -156,18 +156,18 @@ export async function openFeed(
   };
   return {
     onScanned(source, summary) {
-      const ends = scan.getScanned(source)?.ends;
-      if (signal.aborted || ends === undefined) return false;
+      const bounds = scan.getScanned(source)?.bounds;
+      if (signal.aborted || bounds === undefined) return false;
       // The stream may have shrunk, which makes the unstored part a larger share of it.
       if (summary === undefined) bookmark.markDue();
-      if (summary === undefined || isStreamLikelyReplaced(ends, progress, source)) return true;
+      if (summary === undefined || isStreamLikelyReplaced(bounds, progress, source)) return true;
       // A feed with a backlog polls, unless it was waiting for the scan to reach it.
       if (backlog[source]?.length) return position[source].seq >= summary.afterSeq;
       if (position[source].seq !== summary.afterSeq || summary.subjects.some(matches)) return true;
       bookmark.move(source, {
         seq: summary.untilSeq,
         atMs: summary.atMs,
-        share: toCapacityShare(summary.bytes, ends),
+        share: toCapacityShare(summary.bytes, bounds),
       });
       return bookmark.isFarAhead();
     },

@@ -21,7 +21,7 @@ export function toSharedLease(deliveryLease: JobLeaseOptions): JobLeaseOptions {
     ...deliveryLease,
     holder: 'delivery-groups',
     store: {
-      acquireLease: (...terms) => deliveryLease.store.acquireLease(...terms),
+      acquireLease: (...args) => deliveryLease.store.acquireLease(...args),
       async releaseLease() {},
     },
   };

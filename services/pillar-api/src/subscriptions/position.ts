@@ -99,12 +99,12 @@ export function subtractPageFromBacklog(
   [first, ...rest]: readonly [BacklogRange, ...BacklogRange[]],
   page: readonly StoredMessage[],
   untilSeq: number,
-): { left: BacklogRange[]; missed: number } {
+): { remainingRanges: BacklogRange[]; missed: number } {
   const owed = Math.max(
     0,
     first.owed - page.filter((message) => matchesPatterns(first.patterns, message)).length,
   );
-  if (untilSeq >= first.untilSeq) return { left: rest, missed: owed };
+  if (untilSeq >= first.untilSeq) return { remainingRanges: rest, missed: owed };
   const sinceMs = page.at(-1)?.storedAtMs ?? first.sinceMs;
-  return { left: [{ ...first, owed, sinceMs, isBegun: true }, ...rest], missed: 0 };
+  return { remainingRanges: [{ ...first, owed, sinceMs, isBegun: true }, ...rest], missed: 0 };
 }

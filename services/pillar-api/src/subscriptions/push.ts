@@ -5,10 +5,10 @@ import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inAttemptSpan } from './trace.ts';
-import { checkWebhook, deriveWebhookSecret, postEvent } from './webhook.ts';
+import { assertWebhookAllowed, deriveWebhookSecret, postWebhookEvent } from './webhook.ts';
 import {
   isMisdated,
-  isPaused,
+  isWebhookPaused,
   readWebhookState,
   type WebhookState,
   writeWebhookState,
@@ -69,7 +69,7 @@ export async function openWebhookPush(
   };
 
   try {
-    checkWebhook(url, webhookOrigins);
+    assertWebhookAllowed(url, webhookOrigins);
   } catch (error) {
     // Keep filling the inbox, so that this subscriber does not hold events in the streams.
     await writeWebhookState(inbox, {
@@ -87,7 +87,7 @@ export async function openWebhookPush(
   }
 
   const post = async (event: InboxEvent, signal: AbortSignal) => {
-    const failure = await postEvent(url, secret, event.payload, signal);
+    const failure = await postWebhookEvent(url, secret, event.payload, signal);
     if (failure === undefined) {
       updateState({ successMs: Date.now(), failingSinceMs: undefined });
       return await inbox.acknowledge([event.receipt]);
@@ -118,11 +118,11 @@ export async function openWebhookPush(
     const before = state;
     if (before === lastWrite.state) {
       // An admin may have ended the pause.
-      const storedState = isPaused(before) ? await readWebhookState(inbox, url) : before;
+      const storedState = isWebhookPaused(before) ? await readWebhookState(inbox, url) : before;
       if (state !== before) return;
       state = storedState;
       lastWrite.state = storedState;
-    } else if (isPaused(before) || getStateDueInMs() <= 0) {
+    } else if (isWebhookPaused(before) || getStateDueInMs() <= 0) {
       await writeWebhookState(inbox, before);
       lastWrite = { state: before, atMs: performance.now() };
     }
@@ -163,9 +163,9 @@ export async function openWebhookPush(
       inbox.extendAckDeadline(event);
       request.extendedAtMs = performance.now();
     }
-    if (isPaused(state) && inFlight.size === 0 && state === lastWrite.state)
+    if (isWebhookPaused(state) && inFlight.size === 0 && state === lastWrite.state)
       return { pauseMs: STATE_SYNC_MS };
-    const freeSlots = isPaused(state) ? 0 : LIMITS.webhookRequests - inFlight.size;
+    const freeSlots = isWebhookPaused(state) ? 0 : LIMITS.webhookRequests - inFlight.size;
     const waitingEvent = freeSlots === 0 ? undefined : await findWaitingEvent();
     // Extending this request's deadline would postpone the event's next regular attempt.
     if (waitingEvent !== undefined) startRequest(waitingEvent, signal, Number.POSITIVE_INFINITY);
@@ -184,7 +184,7 @@ export async function openWebhookPush(
     post: runRound,
     async store() {
       // Setting a subscription ends a pause, and also stops this job, which must not bring the pause back.
-      if (state !== lastWrite.state && !isPaused(state)) await writeWebhookState(inbox, state);
+      if (state !== lastWrite.state && !isWebhookPaused(state)) await writeWebhookState(inbox, state);
     },
   };
 }

@@ -21,9 +21,9 @@ const storedProgress = {
 };
 
 /** Returns the position up to which the events of shop, mill and bank have been handled. */
-async function readHandledSeqs(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
-  const exchange = readFill && {
-    getInbox: () => ({ readUsage: readFill, readPosition: async () => JSON.stringify(storedProgress) }),
+async function readHandledSeqs(readUsage: (() => Promise<object>) | undefined, createdMs = 0) {
+  const exchange = readUsage && {
+    getInbox: () => ({ readUsage, readPosition: async () => JSON.stringify(storedProgress) }),
   };
   const [reader] = await readInboxReaders(
     store,
@@ -41,13 +41,13 @@ test('a full inbox holds back only the events of services that it subscribes to 
 });
 
 test('a missing, new, outdated or unreachable inbox holds back all events since its subscription began', async () => {
-  for (const readFill of [
+  for (const readUsage of [
     undefined,
     () => Promise.reject(new Error('stream not found')),
     async () => ({ subscription: 'now', incarnation: 'two' }),
     async () => ({ subscription: 'earlier', incarnation: 'one' }),
   ])
-    assert.deepEqual(await readHandledSeqs(readFill), [5, 5, 5]);
+    assert.deepEqual(await readHandledSeqs(readUsage), [5, 5, 5]);
 });
 
 test('without an exchange, no subscriber is blamed', async () => {

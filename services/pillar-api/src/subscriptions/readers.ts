@@ -16,14 +16,14 @@ const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subs
 export async function readInboxReaders(
   store: Pick<EstateStore, 'listServices'>,
   exchange: Exchange | undefined,
-  ends: StreamBounds,
+  bounds: StreamBounds,
 ): Promise<EventReader[]> {
   const readers = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
-    const fromStart = toEventReader(subscriber, { position: subscriber.start, backlog: {} }, ends);
+    const fromStart = toEventReader(subscriber, { position: subscriber.start, backlog: {} }, bounds);
     try {
       const progress = exchange && (await findProgress(exchange, subscriber));
       return progress
-        ? toEventReader(subscriber, progress, ends)
+        ? toEventReader(subscriber, progress, bounds)
         : { ...fromStart, why: UNKNOWN_PROGRESS_REASON };
     } catch (error) {
       return { ...fromStart, why: `${UNKNOWN_PROGRESS_REASON} (${(error as Error).message})` };

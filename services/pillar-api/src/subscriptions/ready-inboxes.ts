@@ -18,8 +18,8 @@ export function trackReadyInboxes(): UseInbox {
   const readyInboxes = new Map<string, ReadyInbox>();
   const prepare = async (inbox: Inbox, id: string): Promise<ReadyInbox> => {
     // If either read fails, `prepare` repairs the inbox or throws the cause.
-    const [fill] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]).catch(() => []);
-    if (fill?.subscription !== id) await inbox.prepare(id);
+    const [usage] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]).catch(() => []);
+    if (usage?.subscription !== id) await inbox.prepare(id);
     const watcher = inbox.watch((notice) => notice === 'reset' && forget());
     const timer = setTimeout(forget, READY_TTL_MS * (1 - Math.random() / 2)).unref();
     function forget(): void {

@@ -5,8 +5,8 @@ import { estimateEventBytes } from '../service-events/usage.ts';
 import { createPageCache, type PageBus, type PageCache } from './pages.ts';
 import { SOURCE_STREAMS, type SourceStream } from './subscriber.ts';
 
-/** A stream as far as it has been scanned, so `ends.lastSeq` may be behind the server's. No feed reads beyond it. */
-export type ScannedStream = { ends: StreamSize; pages: PageCache };
+/** A stream as far as it has been scanned, so `bounds.lastSeq` may be behind the server's. No feed reads beyond it. */
+export type ScannedStream = { bounds: StreamSize; pages: PageCache };
 
 /** Summarizes a page from which no event is missing. */
 export type PageSummary = {
@@ -52,8 +52,8 @@ export function createStreamScanner(bus: PageBus, stopOutdated: () => Promise<vo
       if (steps.length === 0) return;
       // Check after reading, so that an event published after a subscription changed is filtered by the new one.
       await stopOutdated();
-      for (const { source, ends, pages, summary } of steps) {
-        streams.set(source, { ends, pages });
+      for (const { source, bounds, pages, summary } of steps) {
+        streams.set(source, { bounds, pages });
         for (const listener of listeners) listener(source, summary);
       }
       return steps.some(({ hasMore }) => hasMore) ? 'more' : { pauseMs: BUSY_PAUSE_MS };
@@ -72,16 +72,22 @@ async function readStep(
   source: SourceStream,
   before: ScannedStream | undefined,
 ): Promise<ScanStep | undefined> {
-  const ends = await bus.readStreamBounds(source);
-  if (before === undefined || !isContinuation(before.ends, ends))
-    return { source, ends, pages: createPageCache(bus, source) };
+  const bounds = await bus.readStreamBounds(source);
+  if (before === undefined || !isContinuation(before.bounds, bounds))
+    return { source, bounds, pages: createPageCache(bus, source) };
   const { pages } = before;
-  pages.expire(ends.firstSeq);
-  const afterSeq = before.ends.lastSeq;
-  const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
+  pages.expire(bounds.firstSeq);
+  const afterSeq = before.bounds.lastSeq;
+  const { page, untilSeq } = await pages.read({ afterSeq, endSeq: bounds.lastSeq, limit: LIMITS.pageRows });
   if (untilSeq === afterSeq) return undefined;
   const summary = summarizePage(page, afterSeq, untilSeq);
-  return { source, ends: { ...ends, lastSeq: untilSeq }, pages, summary, hasMore: untilSeq < ends.lastSeq };
+  return {
+    source,
+    bounds: { ...bounds, lastSeq: untilSeq },
+    pages,
+    summary,
+    hasMore: untilSeq < bounds.lastSeq,
+  };
 }
 
 function isContinuation(previous: StreamSize, current: StreamSize): boolean {

@@ -1,7 +1,7 @@
 import type { StoredMessage } from '@colonnade/bus';
 import {
+  type EstateEventType,
   EVENT_DATA,
-  type EventType,
   isInScope,
   matchesEvent,
   parseEventSubject,
@@ -36,7 +36,7 @@ const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
 const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
 
 /** Events that change many pillars at once without an event for each. Subscribers to pillar events get these too. */
-const IMPLIED_EVENT_TYPES: Readonly<Record<string, readonly EventType[]>> = {
+const IMPLIED_EVENT_TYPES: Readonly<Record<string, readonly EstateEventType[]>> = {
   'estate.imported': ['pillar.created', 'pillar.updated', 'pillar.deleted'],
   // This applies only if the collection enters or leaves the subscriber's scope.
   'collection.updated': ['pillar.created', 'pillar.deleted', 'pillar.moved'],

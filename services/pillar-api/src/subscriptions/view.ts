@@ -3,7 +3,7 @@ import { toIsoTime } from '../estate/view-fields.ts';
 import { countFreeSlots } from './inbox-capacity.ts';
 import { type InboxProgress, readProgress } from './position.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
-import { isPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
+import { isWebhookPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
 
 /**
  * Formats a subscription with the state of its inbox and webhook.
@@ -50,6 +50,6 @@ function toWebhookView(state: WebhookState) {
     last_error: state.error?.why,
     last_error_at: formatTime(state.error?.atMs),
     last_success_at: formatTime(state.successMs),
-    paused_until: isPaused(state) ? formatTime(state.pausedUntilMs) : undefined,
+    paused_until: isWebhookPaused(state) ? formatTime(state.pausedUntilMs) : undefined,
   };
 }

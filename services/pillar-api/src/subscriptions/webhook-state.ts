@@ -24,7 +24,7 @@ export function writeWebhookState(inbox: Inbox, state: WebhookState): Promise<vo
   return inbox.writeWebhookState(JSON.stringify(state));
 }
 
-export function isPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
+export function isWebhookPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
   return pausedUntilMs > Date.now() && !isMisdated(pausedUntilMs);
 }
 
@@ -36,5 +36,5 @@ export function isMisdated(timeMs: number): boolean {
 /** Resumes delivery. The job that posts events notices within a second. */
 export async function resumeWebhook(inbox: Inbox, url: string): Promise<void> {
   const state = await readWebhookState(inbox, url);
-  if (isPaused(state)) await writeWebhookState(inbox, { ...state, pausedUntilMs: 0 });
+  if (isWebhookPaused(state)) await writeWebhookState(inbox, { ...state, pausedUntilMs: 0 });
 }

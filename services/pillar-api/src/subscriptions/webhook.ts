@@ -10,7 +10,7 @@ const MAX_REASON_CHARS = 300;
  * Rejects a webhook unless the operator has allowed its origin.
  * @throws ColonnadeError `unprocessable`
  */
-export function checkWebhook(webhook: string, origins: readonly string[] = []): void {
+export function assertWebhookAllowed(webhook: string, origins: readonly string[] = []): void {
   const invalidWebhookError = (reason: string) =>
     new ColonnadeError('unprocessable', `webhook: ${reason}`, { field: 'webhook' });
   const url = URL.parse(webhook);
@@ -50,7 +50,7 @@ export function getRequestedPauseMs(status: number, retryAfter: string | null, n
  * Posts one CloudEvent, signed according to Standard Webhooks. Redirects are not followed.
  * @returns the reason for a rejection, or undefined on success
  */
-export async function postEvent(
+export async function postWebhookEvent(
   url: string,
   secret: Buffer,
   payload: Uint8Array,

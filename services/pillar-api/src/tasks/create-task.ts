@@ -17,7 +17,7 @@ import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
 import { parseIdentityBlock, toStoredDelivery } from './identity-block.ts';
-import { draftDefaults, readDefaults } from './template-defaults.ts';
+import { draftTemplateDefaults, readTemplateDefaults } from './template-defaults.ts';
 
 export type CreateTaskDeps = {
   store: Pick<EstateStore, 'getTemplate' | 'listPillars'>;
@@ -68,7 +68,7 @@ export async function draftTask(
   }
   if (body.save_as_defaults !== true) return drafts;
   const change = { pillars: body.pillars, remove: [] };
-  drafts.mutations.push(...(await draftDefaults(deps, request, template.id, change)));
+  drafts.mutations.push(...(await draftTemplateDefaults(deps, request, template.id, change)));
   return drafts;
 }
 
@@ -122,7 +122,7 @@ async function readRequestedDefaults(
 ): Promise<NamedValue[]> {
   const names = request.body.from_defaults ?? [];
   if (names.length === 0) return [];
-  const savedDefaults = await readDefaults(deps.store, template.id, request.principal.sub);
+  const savedDefaults = await readTemplateDefaults(deps.store, template.id, request.principal.sub);
   const values: NamedValue[] = [];
   for (const [index, name] of names.entries()) {
     const pillar = savedDefaults.find((candidate) => candidate.name === name);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, parseTaskStateSubject, TASK_HEARTBEAT_SUBJECT } from '@colonnade/contracts';
 import type { TaskRecord } from '@colonnade/estate-store';
-import { createTaskStates, type TaskStatesOptions } from './task-states.ts';
+import { createTaskStates, type TaskStatesDeps } from './task-states.ts';
 
 const ids = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(8)}-0000-4000-8000-000000000000`);
 
@@ -18,7 +18,7 @@ test('an entry that fails is written in the next round, and the others are not w
     }),
     listTasks: async ({ state }: { state: string }) => ({ rows: state === 'running' ? rows : [] }),
     getTask: async (id: string) => rows.find((row) => row.id === id),
-  } as unknown as TaskStatesOptions['store'];
+  } as unknown as TaskStatesDeps['store'];
   const states = createTaskStates({
     store,
     onError: () => assert.fail(),

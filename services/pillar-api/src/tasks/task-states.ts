@@ -14,7 +14,7 @@ import { readChanges } from '../estate/read-snapshot.ts';
 
 type StatesStore = Pick<EstateStore, 'listTasks' | 'getTask' | 'snapshot'>;
 
-export type TaskStatesOptions = {
+export type TaskStatesDeps = {
   store: StatesStore;
   bus: Pick<Bus, 'readEntries' | 'putEntry'>;
   nowMs?: () => number;
@@ -46,11 +46,11 @@ const MINUTE_MS = 60_000;
  * written only if there is no entry yet, while an "ended" entry replaces any other, so no order of writes can revive an
  * ended task. The heartbeat after each round signals that everything known by then has been written.
  */
-export function createTaskStates(options: TaskStatesOptions): TaskStates {
+export function createTaskStates(deps: TaskStatesDeps): TaskStates {
   const state: PublishState = { since: undefined, unwritten: [] };
   return {
-    publish: () => publishChanges(options, state),
-    announce: (task) => putLive(options, task).catch(options.onError),
+    publish: () => publishChanges(deps, state),
+    announce: (task) => putLive(deps, task).catch(deps.onError),
   };
 }
 
@@ -61,13 +61,13 @@ type PublishState = {
   unwritten: readonly string[];
 };
 
-async function publishChanges(options: TaskStatesOptions, state: PublishState): Promise<void> {
-  const { store, bus } = options;
+async function publishChanges(deps: TaskStatesDeps, state: PublishState): Promise<void> {
+  const { store, bus } = deps;
   const { clock, changed } = await readChanges(store, state.since);
   const attempts = createWriteAttempts();
-  for (const id of state.unwritten) await attempts.run(id, () => writeTask(options, id));
-  if (state.since === undefined || changed === 'all') await writeAll(options, attempts);
-  else await writeChanged(options, changed, attempts);
+  for (const id of state.unwritten) await attempts.run(id, () => writeTask(deps, id));
+  if (state.since === undefined || changed === 'all') await writeAll(deps, attempts);
+  else await writeChanged(deps, changed, attempts);
   state.since = clock;
   state.unwritten = [...attempts.failed.keys()];
   for (const error of attempts.failed.values()) throw error;
@@ -105,38 +105,38 @@ function createWriteAttempts(): WriteAttempts {
 }
 
 async function writeChanged(
-  options: TaskStatesOptions,
+  deps: TaskStatesDeps,
   changed: readonly string[],
   attempts: WriteAttempts,
 ): Promise<void> {
   for (const key of changed) {
     if (!key.startsWith('task:')) continue;
     const id = key.slice('task:'.length);
-    await attempts.run(id, () => writeTask(options, id));
+    await attempts.run(id, () => writeTask(deps, id));
   }
 }
 
 /** Rereads the task, because only the store knows its current state. */
-async function writeTask(options: TaskStatesOptions, id: string): Promise<void> {
-  const task = await options.store.getTask(id);
-  if (task === undefined || !isLive(task, options)) await putEnded(options, id);
-  else await putLive(options, task);
+async function writeTask(deps: TaskStatesDeps, id: string): Promise<void> {
+  const task = await deps.store.getTask(id);
+  if (task === undefined || !isLive(task, deps)) await putEnded(deps, id);
+  else await putLive(deps, task);
 }
 
 /**
  * Writes every active task, and ends any other task that the bucket shows as active, because a restored store may be
  * older than the bucket.
  */
-async function writeAll(options: TaskStatesOptions, attempts: WriteAttempts): Promise<void> {
-  const { store, bus } = options;
+async function writeAll(deps: TaskStatesDeps, attempts: WriteAttempts): Promise<void> {
+  const { store, bus } = deps;
   const liveIds = new Set<string>();
   for (const state of ['created', 'running'] as const) {
     for (let after: string | undefined, hasMore = true; hasMore; hasMore = after !== undefined) {
       const page = await store.listTasks({ state }, { after, limit: PAGE_SIZE });
       for (const task of page.rows) {
-        if (!isLive(task, options)) continue;
+        if (!isLive(task, deps)) continue;
         liveIds.add(task.id);
-        await attempts.run(task.id, () => putLive(options, task));
+        await attempts.run(task.id, () => putLive(deps, task));
       }
       after = page.next;
     }
@@ -145,28 +145,28 @@ async function writeAll(options: TaskStatesOptions, attempts: WriteAttempts): Pr
     const id = parseTaskStateSubject(subject);
     if (id === undefined || liveIds.has(id) || !decode(zTaskEntry, payload).live) continue;
     // Reread the task, because it may have been created after the list was read.
-    await attempts.run(id, () => writeTask(options, id));
+    await attempts.run(id, () => writeTask(deps, id));
   }
 }
 
-function isLive({ state, expiresAtMs }: TaskRecord, { nowMs = Date.now }: TaskStatesOptions): boolean {
+function isLive({ state, expiresAtMs }: TaskRecord, { nowMs = Date.now }: TaskStatesDeps): boolean {
   return !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > nowMs());
 }
 
 async function putLive(
-  { bus, nowMs = Date.now }: TaskStatesOptions,
+  { bus, nowMs = Date.now }: TaskStatesDeps,
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
   // If the task has an expiry, its entry expires ENDED_RETENTION_S later, plus a minute for clock skew.
-  const ttlS =
+  const ttlOption =
     expiresAtMs === undefined
       ? {}
       : { ttlS: Math.ceil((expiresAtMs - nowMs() + MINUTE_MS) / 1000) + ENDED_RETENTION_S };
-  await bus.putEntry(taskStateSubject(id), entry, { ifAbsent: true, ...ttlS });
+  await bus.putEntry(taskStateSubject(id), entry, { ifAbsent: true, ...ttlOption });
 }
 
-async function putEnded({ bus }: TaskStatesOptions, id: string): Promise<void> {
+async function putEnded({ bus }: TaskStatesDeps, id: string): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: false, expires_at_ms: null });
   await bus.putEntry(taskStateSubject(id), entry, { ttlS: ENDED_RETENTION_S });
 }

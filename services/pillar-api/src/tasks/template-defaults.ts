@@ -11,7 +11,7 @@ import { sealForStore } from '../secrets/seal.ts';
 type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /** Returns a user's saved defaults for a template, sorted by name. */
-export async function readDefaults(
+export async function readTemplateDefaults(
   store: Pick<EstateStore, 'listPillars'>,
   templateId: string,
   user: string,
@@ -27,13 +27,13 @@ export async function readDefaults(
  * so a default that is currently secret is deleted and recreated.
  * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` (too many) | any crypto-kms error
  */
-export async function draftDefaults(
+export async function draftTemplateDefaults(
   deps: { store: Pick<EstateStore, 'listPillars'>; kms: Kms },
   caller: Caller,
   templateId: string,
   change: { pillars: readonly NamedValue[]; remove: readonly string[] },
 ): Promise<Mutation[]> {
-  const savedDefaults = await readDefaults(deps.store, templateId, caller.principal.sub);
+  const savedDefaults = await readTemplateDefaults(deps.store, templateId, caller.principal.sub);
   const defaultsByName = new Map(savedDefaults.map((pillar) => [pillar.name, pillar]));
   const mutations: Mutation[] = [];
   const drop = ({ pid, tick }: PillarRecord) =>

@@ -13,7 +13,7 @@ type CheckOptions = {
   /** Whether Redis carries only ciphertext. */
   requireSealed: boolean;
   /** Trying the commands adds to Redis's error counts, so a connection that works is not probed again. */
-  probesCommands: boolean;
+  shouldProbeCommands: boolean;
 };
 
 /** The Redis settings that keep plaintext off the disk and out of logs, and prevent requests from being evicted. */
@@ -58,7 +58,7 @@ export async function checkRedis(redis: Redis, options: CheckOptions): Promise<R
     checkSizes(settings),
     await checkLibraries(redis),
   );
-  if (options.probesCommands) results.push(await checkCommands(redis, collect('faults').length === 0));
+  if (options.shouldProbeCommands) results.push(await checkCommands(redis, collect('faults').length === 0));
   return { faults: collect('faults'), warnings: collect('warnings') };
 }
 

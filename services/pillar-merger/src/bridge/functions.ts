@@ -85,7 +85,7 @@ export type StreamViolation = {
 const MAX_ID_AHEAD_MS = 60_000;
 
 /** Creates a master's stream and its group if they are missing, and repairs damage caused by direct Redis commands. */
-export async function guardStream(redis: Redis, master: string): Promise<StreamViolation | undefined> {
+export async function repairStream(redis: Redis, master: string): Promise<StreamViolation | undefined> {
   const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, MAX_ID_AHEAD_MS];
   const reply = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
   const [kind, dropped] = reply as [StreamViolation['kind'] | 'none', number];

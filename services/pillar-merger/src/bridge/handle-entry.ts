@@ -12,7 +12,12 @@ import { withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
 import type { Reservation } from '../byte-budget.ts';
 import type { MergeResult } from '../handle-merge.ts';
-import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../merge-handler.ts';
+import {
+  auditRefusal,
+  createMergeTimeoutError,
+  type MergeHandler,
+  TIMEOUT_MARGIN_MS,
+} from '../merge-handler.ts';
 import { handleStatus, type StatusDeps } from './handle-status.ts';
 import {
   type BridgeEntry,
@@ -154,7 +159,7 @@ async function mergeBeforeDeadline(
   return await withTimeout(
     deps.merge({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
     budgetMs + TIMEOUT_MARGIN_MS,
-    mergeTimeoutError,
+    createMergeTimeoutError,
   );
 }
 

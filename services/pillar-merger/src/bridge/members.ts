@@ -10,9 +10,12 @@ type Server = Readonly<Record<string, string | undefined>>;
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
 type SentinelView = { primary: Server; replicas: Server[] | undefined };
 
-export type MemberWatch = { refresh(round: { signal: AbortSignal }): Promise<void>; list(): ClusterMember[] };
+export type RedisMemberWatch = {
+  refresh(round: { signal: AbortSignal }): Promise<void>;
+  list(): ClusterMember[];
+};
 
-export function createMemberWatch(address: RedisAddress): MemberWatch {
+export function createRedisMemberWatch(address: RedisAddress): RedisMemberWatch {
   let members: ClusterMember[] = [];
   return {
     async refresh({ signal }) {

@@ -34,7 +34,7 @@ export function getEntryTimeMs(entryId: string): number {
 type RawEntry = [id: Buffer, fields: Buffer[] | null];
 
 /** Parses the entries returned by XREADGROUP, XCLAIM or XRANGE, skipping any that have been deleted. */
-export function toEntries(master: string, raw: unknown, deliveries: number): readonly BridgeEntry[] {
+export function parseBridgeEntries(master: string, raw: unknown, deliveries: number): readonly BridgeEntry[] {
   if (!Array.isArray(raw)) return [];
   return (raw as (RawEntry | null)[]).flatMap((entry): readonly BridgeEntry[] => {
     const [id, fields] = entry ?? [];

@@ -10,7 +10,7 @@ const LIMIT = 256;
 const MASTERS = Array.from({ length: 50 }, (_, i) => `m${i}`);
 
 test('with many masters, reads stay large, one master leaves room for the others, and the limit holds', async () => {
-  const flooding = new Set([bridgeRequestKey('m0')]);
+  const floodingKeys = new Set([bridgeRequestKey('m0')]);
   const counts = new Set<number>();
   let lastId = 0;
   const nextEntry = () => [Buffer.from(`${++lastId}-0`), [Buffer.from(BRIDGE_FIELD), Buffer.from('{}')]];
@@ -18,7 +18,7 @@ test('with many masters, reads stay large, one master leaves room for the others
     await nextTurn();
     const count = Number(args[args.indexOf('COUNT') + 1]);
     counts.add(count);
-    const keys = args.filter((arg) => flooding.has(arg));
+    const keys = args.filter((arg) => floodingKeys.has(arg));
     return keys.map((key) => [Buffer.from(key), Array.from({ length: count }, nextEntry)]);
   };
   const hanging = Promise.withResolvers<void>();
@@ -42,7 +42,7 @@ test('with many masters, reads stay large, one master leaves room for the others
 
   await waitFor('the first master to use up its share', () => !inFlight.hasCapacity('m0', MASTERS.length));
   assert.ok(inFlight.countFreeSlots() > LIMIT / 5, `${inFlight.countFreeSlots()} slots are free`);
-  for (const master of MASTERS) flooding.add(bridgeRequestKey(master));
+  for (const master of MASTERS) floodingKeys.add(bridgeRequestKey(master));
   await waitFor('every slot to be taken', () => inFlight.countFreeSlots() === 0);
   assert.deepEqual([...counts], [5]);
   assert.equal(inFlight.groupIdsByMaster().size, MASTERS.length);

@@ -4,7 +4,7 @@ import { withTimeout } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { InFlightEntries } from './in-flight.ts';
-import { type BridgeEntry, toEntries } from './messages.ts';
+import { type BridgeEntry, parseBridgeEntries } from './messages.ts';
 import { fromRedisError, isNoGroupError } from './redis.ts';
 import type { BridgeSession } from './session.ts';
 import type { RequestStreams } from './streams.ts';
@@ -135,6 +135,6 @@ async function readOnce(
   const masterByStream = new Map(masters.map((master) => [bridgeRequestKey(master), master]));
   return ((reply ?? []) as [Buffer, unknown][]).flatMap(([key, raw]) => {
     const master = masterByStream.get(key.toString('latin1'));
-    return master === undefined ? [] : toEntries(master, raw, 1);
+    return master === undefined ? [] : parseBridgeEntries(master, raw, 1);
   });
 }

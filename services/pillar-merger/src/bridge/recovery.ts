@@ -4,8 +4,8 @@ import type { Redis } from 'ioredis';
 import { removeIdleConsumer } from './functions.ts';
 import { MAX_DELIVERIES } from './handle-entry.ts';
 import type { InFlightEntries } from './in-flight.ts';
-import { type BridgeEntry, toEntries } from './messages.ts';
-import { claimBuffers, fromRedisError, isNoGroupError, isUnknownFunctionError } from './redis.ts';
+import { type BridgeEntry, parseBridgeEntries } from './messages.ts';
+import { fromRedisError, isNoGroupError, isUnknownFunctionError, xclaimBuffers } from './redis.ts';
 import type { BridgeSession } from './session.ts';
 import type { RequestStreams } from './streams.ts';
 
@@ -99,8 +99,8 @@ async function claimIdleEntries(master: string, options: RecoveryOptions): Promi
     const isOwn = owner === consumer;
     const retryCount = isOwn ? ['RETRYCOUNT', deliveries] : [];
     // XCLAIM checks the idle time again, so only one of several competing mergers gets the entry.
-    const raw = await claimBuffers(commands, key, BRIDGE_GROUP, consumer, claimIdleMs, id, ...retryCount);
-    for (const entry of toEntries(master, raw, isOwn ? deliveries : deliveries + 1)) {
+    const raw = await xclaimBuffers(commands, key, BRIDGE_GROUP, consumer, claimIdleMs, id, ...retryCount);
+    for (const entry of parseBridgeEntries(master, raw, isOwn ? deliveries : deliveries + 1)) {
       options.onClaimed(entry);
       inFlight.add(entry);
     }

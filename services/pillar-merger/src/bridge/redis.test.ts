@@ -28,7 +28,7 @@ function createFakeRedis(settings: Readonly<Record<string, string>>, mode = 'red
 }
 
 const findProblems = async (redis: Redis): Promise<string> =>
-  (await checkRedis(redis, { requireSealed: false, probesCommands: false })).faults.join();
+  (await checkRedis(redis, { requireSealed: false, shouldProbeCommands: false })).faults.join();
 
 test('a fault counts as lasting only after 15 seconds without a success, whatever its reasons', (t) => {
   let nowMs = 0;

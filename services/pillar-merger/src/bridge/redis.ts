@@ -213,7 +213,7 @@ export function isUnknownFunctionError(error: unknown): boolean {
  * Runs XCLAIM and returns the fields as bytes. `xclaimBuffer` exists but has no type, and the generic `callBuffer`
  * loses the command's name under automatic pipelining.
  */
-export function claimBuffers(redis: Redis, ...args: readonly (string | number)[]): Promise<unknown> {
+export function xclaimBuffers(redis: Redis, ...args: readonly (string | number)[]): Promise<unknown> {
   return (redis as Redis & { xclaimBuffer(...args: readonly unknown[]): Promise<unknown> }).xclaimBuffer(
     ...args,
   );

@@ -37,7 +37,7 @@ function buildRequestJson(overrides: object = {}): string {
   });
 }
 
-/** A merger with both keys. `ask` returns a reply's form and code, such as `sealed ok`. */
+/** A merger with both keys. `send` returns a reply's form and code, such as `sealed ok`. */
 function createMerger({ requireSealed = false, value = 'x' } = {}) {
   const plainMasters: string[] = [];
   const sizes: number[] = [];
@@ -49,7 +49,7 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
     onPlain,
     onKey: ({ state }) => void keyStates.push(state),
   });
-  const ask = async (data: Buffer, { master = 'm1', deliveries = 1, sender = seal } = {}) => {
+  const send = async (data: Buffer, { master = 'm1', deliveries = 1, sender = seal } = {}) => {
     let reply: Buffer = Buffer.alloc(0);
     await handleEntry(
       { master, id: '1000-0', data, deliveries },
@@ -73,86 +73,86 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
     return `${opened ? 'sealed' : 'plain'} ${JSON.parse(String(opened ?? reply)).error?.code ?? 'ok'}`;
   };
   const sendSealed = (sender: SenderSeal, overrides?: object) =>
-    ask(sealRequest(sender, buildRequestJson(overrides)), { sender });
-  return { ask, askWith: sendSealed, plainMasters, keyStates, sizes };
+    send(sealRequest(sender, buildRequestJson(overrides)), { sender });
+  return { send, sendSealed, plainMasters, keyStates, sizes };
 }
 
 test('a merger replies in the form of the request, accepts each of its keys, and counts plain requests', async () => {
-  const { ask, askWith, plainMasters } = createMerger();
-  assert.equal(await askWith(seal), 'sealed ok');
-  assert.equal(await askWith(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
-  assert.equal(await askWith(await setUpSender(createPair().publicKey, 'm1')), 'plain bad_request');
-  assert.equal(await ask(Buffer.from(buildRequestJson({ sent_at_ms: undefined }))), 'plain ok');
+  const { send, sendSealed, plainMasters } = createMerger();
+  assert.equal(await sendSealed(seal), 'sealed ok');
+  assert.equal(await sendSealed(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
+  assert.equal(await sendSealed(await setUpSender(createPair().publicKey, 'm1')), 'plain bad_request');
+  assert.equal(await send(Buffer.from(buildRequestJson({ sent_at_ms: undefined }))), 'plain ok');
   assert.deepEqual(plainMasters, ['m1']);
 });
 
 test('a merger notes every use of an old or unknown key, but the current key only once per sender', async () => {
-  const { askWith, keyStates } = createMerger();
+  const { sendSealed, keyStates } = createMerger();
   for (const { publicKey } of [key, oldKey, createPair()]) {
     const sender = await setUpSender(publicKey, 'm1');
-    await askWith(sender);
-    await askWith(sender);
+    await sendSealed(sender);
+    await sendSealed(sender);
   }
   assert.deepEqual(keyStates, ['current', 'old', 'old', 'unknown', 'unknown']);
 });
 
 test('where sealing is required, a plain request is refused and still counted', async () => {
-  const { ask, askWith, plainMasters } = createMerger({ requireSealed: true });
-  assert.equal(await ask(Buffer.from(buildRequestJson())), 'plain forbidden');
-  assert.equal(await askWith(seal), 'sealed ok');
+  const { send, sendSealed, plainMasters } = createMerger({ requireSealed: true });
+  assert.equal(await send(Buffer.from(buildRequestJson())), 'plain forbidden');
+  assert.equal(await sendSealed(seal), 'sealed ok');
   assert.deepEqual(plainMasters, ['m1']);
 });
 
 test("a request cannot be decrypted on another master's stream, even after its keys are cached", async () => {
-  const { ask, askWith } = createMerger();
-  assert.equal(await askWith(seal), 'sealed ok');
+  const { send, sendSealed } = createMerger();
+  assert.equal(await sendSealed(seal), 'sealed ok');
   assert.equal(
-    await ask(sealRequest(seal, buildRequestJson({ master: 'm2' })), { master: 'm2' }),
+    await send(sealRequest(seal, buildRequestJson({ master: 'm2' })), { master: 'm2' }),
     'plain bad_request',
   );
 });
 
 test('a merger performs one key agreement per sender, and caches no keys from a damaged request', async (t) => {
   const { mock: agreements } = t.mock.method(BRIDGE_SUITE, 'createRecipientContext');
-  const { ask, askWith } = createMerger();
-  assert.equal(await ask(sealRequest(seal, buildRequestJson()).subarray(0, -1)), 'plain bad_request');
+  const { send, sendSealed } = createMerger();
+  assert.equal(await send(sealRequest(seal, buildRequestJson()).subarray(0, -1)), 'plain bad_request');
   assert.equal(agreements.callCount(), 1);
-  for (let i = 0; i < 3; i += 1) assert.equal(await askWith(seal), 'sealed ok');
+  for (let i = 0; i < 3; i += 1) assert.equal(await sendSealed(seal), 'sealed ok');
   assert.equal(agreements.callCount(), 2);
 });
 
 test('refusals are sealed once the request has been decrypted', async () => {
-  const { ask, askWith } = createMerger();
+  const { send, sendSealed } = createMerger();
   const tooFarMs = 2 * LIMITS.bridgeClockDifferenceMs;
-  assert.equal(await askWith(seal, { sent_at_ms: Date.now() - tooFarMs }), 'sealed expired');
-  assert.equal(await askWith(seal, { sent_at_ms: Date.now() + tooFarMs }), 'sealed expired');
-  assert.equal(await askWith(seal, { sent_at_ms: undefined }), 'sealed bad_request');
-  assert.equal(await askWith(seal, { master: 'm2' }), 'sealed forbidden');
+  assert.equal(await sendSealed(seal, { sent_at_ms: Date.now() - tooFarMs }), 'sealed expired');
+  assert.equal(await sendSealed(seal, { sent_at_ms: Date.now() + tooFarMs }), 'sealed expired');
+  assert.equal(await sendSealed(seal, { sent_at_ms: undefined }), 'sealed bad_request');
+  assert.equal(await sendSealed(seal, { master: 'm2' }), 'sealed forbidden');
   const deliveries = MAX_DELIVERIES + 1;
-  assert.equal(await ask(sealRequest(seal, buildRequestJson()), { deliveries }), 'sealed internal');
+  assert.equal(await send(sealRequest(seal, buildRequestJson()), { deliveries }), 'sealed internal');
 });
 
 test('the size limit of a reply includes its seal', async () => {
   const empty = createMerger({ value: '' });
-  await empty.askWith(seal);
+  await empty.sendSealed(seal);
   const value = 'x'.repeat(LIMITS.bridgeReplyBytes - Number(empty.sizes[0]));
-  assert.equal(await createMerger({ value }).askWith(seal), 'sealed ok');
-  assert.equal(await createMerger({ value: `${value}x` }).askWith(seal), 'sealed too_large');
+  assert.equal(await createMerger({ value }).sendSealed(seal), 'sealed ok');
+  assert.equal(await createMerger({ value: `${value}x` }).sendSealed(seal), 'sealed too_large');
 });
 
 test('fuzz: a damaged request is refused, and the next valid one is answered', async () => {
-  const { ask, askWith } = createMerger();
+  const { send, sendSealed } = createMerger();
   const validRequest = sealRequest(seal, buildRequestJson());
   // All zeros is a low-order point, which makes key agreement fail.
   const noise = fc.oneof(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.constant(new Uint8Array(100)));
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(1, 9, 41, 53, 60), noise, async (prefixLength, rest) => {
       assert.equal(
-        await ask(Buffer.concat([validRequest.subarray(0, prefixLength), rest])),
+        await send(Buffer.concat([validRequest.subarray(0, prefixLength), rest])),
         'plain bad_request',
       );
     }),
     { numRuns: getCaseCount(4000) },
   );
-  assert.equal(await askWith(seal), 'sealed ok');
+  assert.equal(await sendSealed(seal), 'sealed ok');
 });

@@ -79,8 +79,8 @@ export function createBridgeSession(options: SessionOptions): BridgeSession {
   const relist = () =>
     withTimeout(options.listMasters(), RELIST_TIMEOUT_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
-    const probesCommands = status.getFailure() !== undefined;
-    const { faults, warnings } = await checkRedis(commands, { requireSealed, probesCommands });
+    const shouldProbeCommands = status.getFailure() !== undefined;
+    const { faults, warnings } = await checkRedis(commands, { requireSealed, shouldProbeCommands });
     for (const warning of new Set(warnings).difference(loggedWarnings)) {
       loggedWarnings.add(warning);
       telemetry.warned(warning);

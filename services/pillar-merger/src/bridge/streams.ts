@@ -1,7 +1,7 @@
 import { BRIDGE_MASTERS_KEY, bridgeRequestKey } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import type { MergeRefusal } from '../audit-records.ts';
-import { guardStream, type StreamViolation } from './functions.ts';
+import { repairStream, type StreamViolation } from './functions.ts';
 
 export type RequestStreams = {
   readonly masters: readonly string[];
@@ -28,7 +28,7 @@ export function createRequestStreams(
   /** The time at which each master's deletion was noticed. */
   const deletedSinceMs = new Map<string, number>();
   const repairMasterStream = async (redis: Redis, master: string): Promise<void> => {
-    const violation = await guardStream(redis, master);
+    const violation = await repairStream(redis, master);
     if (violation !== undefined) onViolation(violation);
   };
   const repair = async (redis: Redis): Promise<void> => {

@@ -4,7 +4,12 @@ import { withSpan } from '@colonnade/service-kit/spans';
 import { toBridgeError } from '../bridge/messages.ts';
 import type { Reservation } from '../byte-budget.ts';
 import type { MergeResult } from '../handle-merge.ts';
-import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../merge-handler.ts';
+import {
+  auditRefusal,
+  createMergeTimeoutError,
+  type MergeHandler,
+  TIMEOUT_MARGIN_MS,
+} from '../merge-handler.ts';
 import type { RequestClaims } from './claims.ts';
 import { formatErrorReply, formatSuccessReply, type SaltBoxMessage } from './messages.ts';
 import type { Semaphore } from './semaphore.ts';
@@ -119,7 +124,7 @@ async function merge(
   const answer = await withTimeout(
     deps.merge(mergeRequest, startCall(remainingMs), reservation),
     remainingMs + TIMEOUT_MARGIN_MS,
-    mergeTimeoutError,
+    createMergeTimeoutError,
   );
   const text = formatSuccessReply(request, answer);
   reservation.adjust(text.length);

@@ -27,7 +27,7 @@ type ListenerOptions = MergeHandler & {
   /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
   isStandingDown(): boolean;
   telemetry: SubscriptionTelemetry & {
-    dropped(reason: DropReason, facts: { master?: string; reason?: string }): void;
+    dropped(reason: DropReason, fields: { master?: string; reason?: string }): void;
     takenOver(request: Pick<SaltBoxRequest, 'master'>): void;
     ended(request: Pick<SaltBoxRequest, 'master' | 'startedMs' | 'asked'>, outcome: SaltBoxOutcome): void;
   };

@@ -1,6 +1,6 @@
 import https from 'node:https';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
-import { VERSION as RELEASE } from '@colonnade/service-kit/version';
+import { VERSION } from '@colonnade/service-kit/version';
 import { KubeConfig } from '@kubernetes/client-node';
 
 type KubeRequest = {
@@ -131,7 +131,7 @@ function send(
   const headers: Record<string, string> = {
     accept: 'application/json',
     ...(options.headers as Record<string, string>),
-    'user-agent': `${FIELD_MANAGER}/${RELEASE}`,
+    'user-agent': `${FIELD_MANAGER}/${VERSION}`,
   };
   const payload = body === undefined ? undefined : JSON.stringify(body);
   if (payload !== undefined) headers['content-type'] = type;

@@ -12,7 +12,7 @@ const createTestCache = () => {
     transform: ({ metadata }) => metadata.resourceVersion,
     onChange: (key) => void changedKeys.push(key),
   });
-  return { ...cache, changed: changedKeys };
+  return { ...cache, changedKeys };
 };
 
 test('a late write response does not undo a newer change from the watch', () => {
@@ -33,15 +33,15 @@ test('a late write response does not bring back a deleted object', () => {
 });
 
 test('a write response that is ahead of the watch is kept until the watch catches up', () => {
-  const { put, drop, advanceTo, recordWrite, get, changed } = createTestCache();
+  const { put, drop, advanceTo, recordWrite, get, changedKeys } = createTestCache();
   put(buildObject(98));
   advanceTo('98');
   recordWrite(buildObject(100));
-  const changeCount = changed.length;
+  const changeCount = changedKeys.length;
   put(buildObject(99));
   drop(buildObject(99));
   assert.equal(get('a'), '100');
-  assert.equal(changed.length, changeCount);
+  assert.equal(changedKeys.length, changeCount);
   put(buildObject(101));
   assert.equal(get('a'), '101');
   drop(buildObject(102));

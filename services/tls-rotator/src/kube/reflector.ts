@@ -157,7 +157,7 @@ async function watchFrom<T>(
   startVersion: string,
   stop: AbortSignal,
 ): Promise<void> {
-  const relistAt = performance.now() + options.relistMs * (0.9 + Math.random() / 5);
+  const relistAtMs = performance.now() + options.relistMs * (0.9 + Math.random() / 5);
   let version = startVersion;
   const onEvent = ({ type, object }: WatchEvent) => {
     if (type === 'ERROR') throw toKubeError(`watch ${options.path}`, object.code ?? 500, object);
@@ -166,10 +166,10 @@ async function watchFrom<T>(
     else if (type !== 'BOOKMARK') sink.put(object);
     sink.advanceTo(version);
   };
-  for (let shortWatches = 0; !stop.aborted && performance.now() < relistAt; ) {
+  for (let shortWatches = 0; !stop.aborted && performance.now() < relistAtMs; ) {
     const startMs = performance.now();
     const previousVersion = version;
-    const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAt }, stop);
+    const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAtMs }, stop);
     if (endReason === 'silent') {
       options.telemetry.watchSilent(options.path);
       return;

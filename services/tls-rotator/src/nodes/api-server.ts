@@ -22,7 +22,7 @@ const PROBE_TIMEOUT_MS = 5000;
  * one we need comes early.
  */
 const METRICS_TIMEOUT_MS = 20_000;
-const MAX_LINE = 64 * 1024;
+const MAX_LINE_CHARS = 64 * 1024;
 
 export type ApiServerState = {
   ready: boolean;
@@ -97,7 +97,7 @@ async function findHash(response: IncomingMessage): Promise<string | undefined> 
   let rest = '';
   for await (const chunk of response as AsyncIterable<string>) {
     const lines = (rest + chunk).split('\n');
-    rest = (lines.pop() ?? '').slice(0, MAX_LINE);
+    rest = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS);
     for (const line of lines) {
       const hash = parseLoadedHash(line);
       if (hash !== undefined) return hash;

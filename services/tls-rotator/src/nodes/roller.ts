@@ -37,7 +37,7 @@ type RolloutState = {
   sessions: Map<string, NodeSession>;
   /** When each node was first seen down. `findObstacle` maintains it. */
   downSince: Map<string, number>;
-  unlessSettled: SettledGuard;
+  rollUnlessSettled: SettledGuard;
 };
 
 export function createNodeRoller(deps: RollerDeps): NodeRoller {
@@ -51,10 +51,10 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
       const state = states.get(uid) ?? {
         sessions: new Map(),
         downSince: new Map(),
-        unlessSettled: createSettledGuard(deps.resyncMs),
+        rollUnlessSettled: createSettledGuard(deps.resyncMs),
       };
       states.set(uid, state);
-      return await state.unlessSettled(job, () => rollOnce(deps, job, state));
+      return await state.rollUnlessSettled(job, () => rollOnce(deps, job, state));
     },
     plan: (job) => previewRollout(deps, job),
     forget(uid) {

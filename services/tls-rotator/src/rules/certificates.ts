@@ -89,13 +89,13 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
     problems.push(...checkChain(chain.certificates, trusted));
     problems.push(...checkDates(chain.certificates, 'tls.crt', nowMs));
   }
-  const expired = bundle === undefined ? [] : checkDates(bundle.certificates, 'the CA bundle', nowMs);
+  const dateProblems = bundle === undefined ? [] : checkDates(bundle.certificates, 'the CA bundle', nowMs);
   if (bundle !== undefined) problems.push(...checkBundle(bundle.certificates));
   // An API server parses the chain too, whenever it connects to the issuer. Without one, other clients may be content.
-  const unparsable = checkEncoding(chain.certificates, 'tls.crt');
+  const encodingProblems = checkEncoding(chain.certificates, 'tls.crt');
   if (bundle !== undefined)
-    problems.push(...unparsable, ...checkEncoding(bundle.certificates, 'the CA bundle', trusted));
-  if (trusted?.length === 0) problems.push(...expired);
+    problems.push(...encodingProblems, ...checkEncoding(bundle.certificates, 'the CA bundle', trusted));
+  if (trusted?.length === 0) problems.push(...dateProblems);
   if (problems.length > 0 || leaf === undefined) return { ok: false, faults: problems };
   const normalized = { crt: formatCertificates(chain.certificates), key: normalizePem(material.key) };
   const contextProblem = checkTlsContext(normalized);
@@ -113,8 +113,8 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
       leafFingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
       caBundle: trusted === undefined ? undefined : formatBundle(trusted),
       warnings: [
-        ...unparsable,
-        ...expired,
+        ...encodingProblems,
+        ...dateProblems,
         ...(bundle === undefined ? checkChainComplete(chain.certificates, unusedCa) : []),
       ],
     },

@@ -32,12 +32,12 @@ class ReloadingNode {
   ca = { hash: 'old', atMs: -1_000_000 };
   journal: NodeFacts['journal'];
   loaded: string | undefined = 'old';
-  kept = '';
+  backupHash = '';
   steps: string[] = [];
-  readonly refuses: string;
+  readonly rejectedHash: string;
 
   constructor(rejectedHash = '-') {
-    this.refuses = rejectedHash;
+    this.rejectedHash = rejectedHash;
   }
 
   facts(): NodeFacts {
@@ -58,15 +58,15 @@ class ReloadingNode {
   apply(action: NodeAction): void {
     this.steps.push(action.do);
     if (action.do === 'begin') {
-      if (this.journal === undefined) this.kept = this.ca.hash;
+      if (this.journal === undefined) this.backupHash = this.ca.hash;
       this.journal = action.journal;
     } else if (action.do === 'roll-back') this.journal = action.journal;
     else if (action.do === 'write')
-      this.ca = { hash: action.which === 'target' ? PLAN.target : this.kept, atMs: this.nowMs };
+      this.ca = { hash: action.which === 'target' ? PLAN.target : this.backupHash, atMs: this.nowMs };
     else if (action.do === 'finish') this.journal = undefined;
     else if (action.do === 'wait') this.steps.pop();
     this.nowMs += 10_000;
-    if (this.nowMs - this.ca.atMs >= 60_000 && this.ca.hash !== this.refuses) this.loaded = this.ca.hash;
+    if (this.nowMs - this.ca.atMs >= 60_000 && this.ca.hash !== this.rejectedHash) this.loaded = this.ca.hash;
   }
 }
 

@@ -34,14 +34,14 @@ class SimulatedNode {
   processes = [{ id: 'first', startedAtMs: 500_000, loaded: 'old', endsAtMs: Number.POSITIVE_INFINITY }];
   armedUntilMs = 0;
   journal: NodeJournal | undefined;
-  kept: string | undefined;
+  backupHash: string | undefined;
   effects = 0;
   restarts = 0;
-  readonly habits: NodeBehavior;
+  readonly behavior: NodeBehavior;
   killAfter: number;
 
   constructor(behavior: NodeBehavior, killAfter = Number.POSITIVE_INFINITY) {
-    this.habits = behavior;
+    this.behavior = behavior;
     this.killAfter = killAfter;
   }
 
@@ -64,8 +64,8 @@ class SimulatedNode {
     const [firstProcess] = this.processes;
     if (firstProcess === undefined || firstProcess.endsAtMs < Number.POSITIVE_INFINITY) return false;
     return (
-      firstProcess.loaded !== this.habits.breaksWith &&
-      this.nowMs - firstProcess.startedAtMs >= this.habits.startMs
+      firstProcess.loaded !== this.behavior.breaksWith &&
+      this.nowMs - firstProcess.startedAtMs >= this.behavior.startMs
     );
   }
 
@@ -118,7 +118,7 @@ class SimulatedNode {
   }
 
   private keep(): void {
-    if (this.journal === undefined) this.kept = this.ca?.hash;
+    if (this.journal === undefined) this.backupHash = this.ca?.hash;
   }
 
   private writeJournal(journal: NodeJournal | undefined): void {
@@ -126,7 +126,7 @@ class SimulatedNode {
   }
 
   private write(which: 'target' | 'previous'): void {
-    const hash = which === 'target' ? PLAN.target : this.kept;
+    const hash = which === 'target' ? PLAN.target : this.backupHash;
     this.ca = hash === undefined ? undefined : { hash, atMs: this.nowMs };
   }
 
@@ -145,7 +145,7 @@ class SimulatedNode {
 
   private park(): void {
     this.move('parked');
-    const endsAtMs = this.habits.neverStops ? Number.POSITIVE_INFINITY : this.nowMs + this.habits.stopMs;
+    const endsAtMs = this.behavior.neverStops ? Number.POSITIVE_INFINITY : this.nowMs + this.behavior.stopMs;
     this.processes = this.processes.map((server) => ({ ...server, endsAtMs }));
   }
 }
@@ -197,7 +197,7 @@ describe('a node', () => {
         (kills, breaksWith, stopMs, idleMs) => {
           let node = new SimulatedNode({ ...HEALTHY, breaksWith, stopMs });
           for (const kill of kills) {
-            node = Object.assign(new SimulatedNode(node.habits), node, { killAfter: node.effects + kill });
+            node = Object.assign(new SimulatedNode(node.behavior), node, { killAfter: node.effects + kill });
             try {
               run(node);
             } catch (error) {

@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { createTestCa } from '../../test/pki.ts';
-import { buildNodeBundle, canDropOldCas, getOldCaDropTime, type TrustFacts } from './rollout.ts';
+import { buildNodeBundle, canDropOldCas, getOldCaDropTimeMs, type TrustFacts } from './rollout.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -39,9 +39,9 @@ describe("a node's CA bundle", { skip }, () => {
   });
 
   test('drops the old CA at a predictable time', () => {
-    assert.equal(getOldCaDropTime(buildFacts()), undefined);
-    assert.equal(getOldCaDropTime(buildFacts({ servedSinceMs: 4500 })), 5500);
-    assert.equal(getOldCaDropTime(buildFacts({ servedSinceMs: 4000 })), undefined);
+    assert.equal(getOldCaDropTimeMs(buildFacts()), undefined);
+    assert.equal(getOldCaDropTimeMs(buildFacts({ servedSinceMs: 4500 })), 5500);
+    assert.equal(getOldCaDropTimeMs(buildFacts({ servedSinceMs: 4000 })), undefined);
     assert.equal(canDropOldCas(buildFacts({ servedSinceMs: 4000 })), true);
   });
 });

@@ -81,7 +81,7 @@ function buildFinalBundle(source: string, currentBundle: string): string {
 }
 
 /** Returns when the old CAs will be dropped, in epoch milliseconds, or undefined if no drop is scheduled. */
-export function getOldCaDropTime(facts: TrustFacts): number | undefined {
+export function getOldCaDropTimeMs(facts: TrustFacts): number | undefined {
   return facts.servedSinceMs === undefined || canDropOldCas(facts)
     ? undefined
     : facts.servedSinceMs + facts.dropAfterMs;

@@ -52,24 +52,24 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
   /** Simulates another writer changing a Secret. */
   const overwriteSecret = (namespace: string) =>
     views.set(namespace, toTargetView(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
-  return { client, job, views, refuse: setRefusal, change: overwriteSecret };
+  return { client, job, views, setRefusal, overwriteSecret };
 }
 
 test('writes to a target of a different type, and reports it', async () => {
   const { client, job } = createFakeCluster({ a: 'kubernetes.io/tls', b: 'Opaque' });
   const sync = createSecretSync(client, TELEMETRY, 1);
   for (const expected of [{ updated: 2 }, { unchanged: 2 }]) {
-    const { counts, otherType } = await sync.run(job);
+    const { counts, nonTlsTargets } = await sync.run(job);
     assert.deepEqual(Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0)), expected);
-    assert.deepEqual(otherType, [{ namespace: 'b', type: 'Opaque' }]);
+    assert.deepEqual(nonTlsTargets, [{ namespace: 'b', type: 'Opaque' }]);
   }
 });
 
 test('retries a failed target with a growing delay, and shows the retry time in its status', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 });
-  const { client, job, refuse, views } = createFakeCluster({ a: 'kubernetes.io/tls' });
+  const { client, job, setRefusal, views } = createFakeCluster({ a: 'kubernetes.io/tls' });
   views.clear();
-  refuse(new ColonnadeError('forbidden', 'exceeded quota'));
+  setRefusal(new ColonnadeError('forbidden', 'exceeded quota'));
   const sync = createSecretSync(client, TELEMETRY, 1);
   const waits: number[] = [];
   for (let tries = 0; tries < 8; tries += 1) {
@@ -82,12 +82,12 @@ test('retries a failed target with a growing delay, and shows the retry time in 
     t.mock.timers.setTime(retryAtMs);
   }
   assert.ok((waits[0] ?? 0) <= 5000 && (waits.at(-1) ?? 0) > 5 * 60_000, waits.join());
-  refuse(undefined);
+  setRefusal(undefined);
   assert.equal((await sync.run(job)).counts.created, 1);
 });
 
 test('recreates a contested Secret that is deleted, and treats repeated deletions as a new contest', async () => {
-  const { client, job, views, change } = createFakeCluster({ a: 'kubernetes.io/tls' });
+  const { client, job, views, overwriteSecret } = createFakeCluster({ a: 'kubernetes.io/tls' });
   const sync = createSecretSync(client, TELEMETRY, 1);
   const syncAfter = async (act: () => unknown) => {
     act();
@@ -95,7 +95,7 @@ test('recreates a contested Secret that is deleted, and treats repeated deletion
     return Object.entries(counts).find(([, count]) => count > 0)?.[0];
   };
   const changes = [];
-  for (let i = 0; i < 5; i += 1) changes.push(await syncAfter(() => change('a')));
+  for (let i = 0; i < 5; i += 1) changes.push(await syncAfter(() => overwriteSecret('a')));
   assert.deepEqual(changes, ['updated', 'updated', 'updated', 'updated', 'contested']);
   const deletions = [];
   for (let i = 0; i < 4; i += 1) deletions.push(await syncAfter(() => views.delete('a')));
@@ -103,14 +103,14 @@ test('recreates a contested Secret that is deleted, and treats repeated deletion
 });
 
 test('treats one deletion and two changes as a contest', async () => {
-  const { client, job, views, change } = createFakeCluster({ a: 'kubernetes.io/tls' });
+  const { client, job, views, overwriteSecret } = createFakeCluster({ a: 'kubernetes.io/tls' });
   const sync = createSecretSync(client, TELEMETRY, 1);
   await sync.run(job);
-  for (const act of [() => views.delete('a'), () => change('a'), () => change('a')]) {
+  for (const act of [() => views.delete('a'), () => overwriteSecret('a'), () => overwriteSecret('a')]) {
     act();
     assert.equal((await sync.run(job)).counts.contested, 0);
   }
-  change('a');
+  overwriteSecret('a');
   assert.equal((await sync.run(job)).counts.contested, 1);
 });
 

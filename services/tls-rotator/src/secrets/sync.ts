@@ -39,7 +39,7 @@ export type SyncResult = {
   retryAtMs: number | undefined;
   written: readonly { namespace: string; outcome: 'updated' | 'created' }[];
   /** Targets whose type is not `kubernetes.io/tls`, which some ingress controllers ignore. */
-  otherType: readonly { namespace: string; type: string }[];
+  nonTlsTargets: readonly { namespace: string; type: string }[];
   /** The namespaces of the targets whose own `ca.crt` trusted an earlier certificate, but not the current one. */
   outdatedCa: readonly string[];
 };
@@ -137,12 +137,12 @@ function createTally(job: SyncJob) {
       needsConfirmation: failures.unconfirmed.length > 0,
       retryAtMs,
       written,
-      otherType: listNonTlsTargets(job),
+      nonTlsTargets: listNonTlsTargets(job),
     }),
   };
 }
 
-function listNonTlsTargets({ selection, targets, findOtherOwner }: SyncJob): SyncResult['otherType'] {
+function listNonTlsTargets({ selection, targets, findOtherOwner }: SyncJob): SyncResult['nonTlsTargets'] {
   const getType = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
   return selection.targets
     .filter((namespace) => getType(namespace) !== TLS_TYPE && findOtherOwner(namespace) === undefined)
@@ -230,10 +230,10 @@ function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undef
 
 export type SyncTelemetry = {
   /** Logged at `debug` level, because the spec allows targets to be missing. */
-  targetMissing(facts: { namespace: string; secretName: string }): void;
-  targetWritten(facts: { namespace: string; secretName: string; outcome: 'updated' | 'created' }): void;
-  targetFailed(facts: { namespace: string; secretName: string; reason: string }): void;
-  targetContested(facts: { namespace: string; secretName: string; untilMs: number }): void;
+  targetMissing(fields: { namespace: string; secretName: string }): void;
+  targetWritten(fields: { namespace: string; secretName: string; outcome: 'updated' | 'created' }): void;
+  targetFailed(fields: { namespace: string; secretName: string; reason: string }): void;
+  targetContested(fields: { namespace: string; secretName: string; untilMs: number }): void;
 };
 
 export type SecretSync = {

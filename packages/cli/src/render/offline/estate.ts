@@ -65,9 +65,9 @@ export function readFileEstate(folder: string): FileEstate {
   const parents = new Map(collections.map(({ id, parent }) => [id, parent]));
   const pillars = records.filter((record) => record.kind === 'pillar');
   const findProblems = () =>
-    files.records.flatMap(({ record, file, line }) => {
+    files.records.flatMap(({ record, file, findLine }) => {
       const reason = findRecordProblem(record, parents);
-      return reason === undefined ? [] : { file, line: line(), reason };
+      return reason === undefined ? [] : { file, line: findLine(), reason };
     });
   return {
     // A file that can't be read would also make every file that depends on it look wrong.

@@ -41,7 +41,7 @@ export function chooseFleet(
   const warnings: string[] = [];
   const masters = [...new Set(estate.minions.map(({ master }) => master))].sort();
   const master = selection.master ?? findMaster(estate, masters, selection.minion);
-  checkId(zMasterId, master, '--master');
+  assertValidId(zMasterId, master, '--master');
   const unknownMasterWarning =
     masters.length === 0 || masters.includes(master)
       ? undefined
@@ -66,7 +66,7 @@ export function chooseFleet(
     throw refusalError(
       unknownMasterWarning ?? 'The files name no minions. Name them with --minion or --grains.',
     );
-  for (const id of ids) checkId(zMinionId, id, hasExplicitMinions ? '--minion' : '--grains');
+  for (const id of ids) assertValidId(zMinionId, id, hasExplicitMinions ? '--minion' : '--grains');
   const idsWithoutFiles = new Set(ids.filter((id) => !minionsWithFiles.has(id)));
   const otherMastersMinions = estate.minions.filter(({ id }) => idsWithoutFiles.has(id));
   for (const [otherMaster, group] of Map.groupBy(otherMastersMinions, (minion) => minion.master))
@@ -134,7 +134,7 @@ function findMaster(
   );
 }
 
-function checkId(schema: z.ZodType, id: string, option: string): void {
+function assertValidId(schema: z.ZodType, id: string, option: string): void {
   const [issue] = schema.safeParse(id).error?.issues ?? [];
   if (issue !== undefined) throw refusalError(`${option}: "${id}" is not valid: ${issue.message}`);
 }

@@ -5,7 +5,7 @@ import { fromPlain } from '@colonnade/value';
 import { EXIT, refusalError } from '../../errors.ts';
 import type { Session } from '../../session.ts';
 import { createProgress } from '../../terminal/output.ts';
-import { describeFailures, formatNameList, MAX_PROBLEMS_SHOWN, type MergeFailure } from '../failures.ts';
+import { describeMergeFailures, formatNameList, MAX_PROBLEMS_SHOWN, type MergeFailure } from '../failures.ts';
 import type { RenderedMinion } from '../sls.ts';
 import { writePillarTree } from '../tree.ts';
 import { createPillarCompiler, type PillarCompiler } from './compile.ts';
@@ -111,7 +111,7 @@ function* compileAll(
     }
   }
   if (failures.length === 0) return;
-  for (const line of describeFailures(failures)) note(line);
+  for (const line of describeMergeFailures(failures)) note(line);
   throw new ColonnadeError(
     'value_invalid',
     `Nothing was written, because the merge fails for ${formatNameList(failures.map(({ id }) => id))}. Fix the cause, or choose other minions with --minion.`,

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { canReadEstate } from '../../api/client.ts';
-import { refresh, useLoad, usePages } from '../../api/load.ts';
+import { refreshScreen, useLoad, usePages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button, Chip, UpdatesButton } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
@@ -45,7 +45,7 @@ export function Activity() {
   const [isExpanded, setExpanded] = useState(isFiltered);
   useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isExpanded]);
   const showNewEntries = () => {
-    refresh();
+    refreshScreen();
     document.querySelector('.feed')?.scrollTo(0, 0);
   };
   return (

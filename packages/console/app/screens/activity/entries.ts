@@ -17,7 +17,7 @@ import { getLastWriteVerb } from './wording.ts';
 const ENTRY_PAGE_SIZE = '50';
 const MAX_PILLARS = 500;
 /** Per-minion generated values share a row, so they don't count toward `MAX_PILLARS`, but they do count toward this. */
-const MAX_READ = 5000;
+const MAX_PILLARS_WITH_GENERATED = 5000;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
 const HOOK_RUN_LABELS = {
@@ -46,9 +46,9 @@ export async function readActivityEntries(
   if (show === 'hooks') return mapPage(await callApi('GET /hooks/runs', { query, signal }), fromHookRun);
   if (show === 'generations')
     return mapPage(await callApi('GET /generations', { query, signal }), fromGeneration);
-  if (show === 'deleted') return await readDeleted(filter.name, signal);
+  if (show === 'deleted') return await readDeletedPillarEntries(filter.name, signal);
   if (show === 'pillars' || !hasGlobalPermission('audit:read'))
-    return await readPillars(filter, isPoll, signal);
+    return await readPillarEntries(filter, isPoll, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((candidate) => candidate === show) ?? 'notable');
   const fetchAudit = (extraQuery: { notes?: 'show'; routine?: 'omit' }) =>
     callApi('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
@@ -117,7 +117,7 @@ function mapPage<T>(
  * Reads deleted pillars, newest first. The API sorts them by pid, so recent ones may be missing if there are too many
  * to read.
  */
-async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
+async function readDeletedPillarEntries(name: string | undefined, signal?: AbortSignal): Promise<Page> {
   const deletedPillars = await readPages(
     (cursor) => callApi('GET /history/deleted', { query: { name, cursor, limit: PAGE_SIZE }, signal }),
     MAX_PILLARS,
@@ -132,7 +132,7 @@ async function readDeleted(name: string | undefined, signal?: AbortSignal): Prom
   return { items, next_cursor: null };
 }
 
-async function readPillars(
+async function readPillarEntries(
   { user, name, until, since }: EntryFilter,
   isPoll: boolean,
   signal?: AbortSignal,
@@ -141,7 +141,7 @@ async function readPillars(
   const body = { updated_by: user, name, until, since: since ?? dayBefore };
   const [pillars, deleted, emergencies = []] = await Promise.all([
     searchPillars(body, signal),
-    isPoll ? undefined : readDeleted(name, signal),
+    isPoll ? undefined : readDeletedPillarEntries(name, signal),
     isPoll ? undefined : readEmergencies(signal),
   ]);
   const fromMs = Date.parse(body.since);
@@ -179,7 +179,7 @@ function searchPillars(
     const page = await callApi('POST /pillars/search', { body, signal });
     ordinaryCount += page.items.filter(({ name }) => !isGeneratedName(name)).length;
     return ordinaryCount < MAX_PILLARS ? page : { ...page, next_cursor: null };
-  }, MAX_READ);
+  }, MAX_PILLARS_WITH_GENERATED);
 }
 
 type PillarWrite = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'> &

@@ -4,7 +4,7 @@ import { canReadEstate } from '../../api/client.ts';
 import { type Collection, type CollectionFields, updateCollection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
-import { useIsHeld } from '../../api/safeguards.ts';
+import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -27,7 +27,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
     (signal) => (isMoved && canReadEstate() ? dryRunMove(tree, collection.id, parent, signal) : undefined),
     [isMoved, parent],
   );
-  const isHeld = useIsHeld([collection.id, parent ?? []].flat()) && isMoved;
+  const isHeld = useIsHeldByProtection([collection.id, parent ?? []].flat()) && isMoved;
   const isRenamed = name !== collection.name;
   const problem = isRenamed ? findNameProblem(name) : undefined;
   const isReady = name.trim() !== '' && problem === undefined && (isMoved ? !dryRun.isStale : isRenamed);
@@ -99,9 +99,9 @@ function listPossibleParents(tree: CollectionsById, { id, owner, parent_id }: Co
 }
 
 function MoveSummary({ from, to }: { from: string[]; to: string[] }) {
-  const formatDifference = (ours: string[], theirs: string[]) =>
-    ours
-      .filter((id) => !theirs.includes(id))
+  const formatDifference = (ids: string[], otherIds: string[]) =>
+    ids
+      .filter((id) => !otherIds.includes(id))
       .map(formatName)
       .join(', ');
   const lost = formatDifference(from, to);

@@ -13,7 +13,7 @@ import { List } from '../../components/list.tsx';
 import { AccessDenied, Await, describeRoles, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
-import { useCounts } from '../minions/minions.tsx';
+import { useMinionCounts } from '../minions/minions.tsx';
 import { CreateCollection, canCreateCollection } from './create.tsx';
 import { CollectionDetail } from './detail.tsx';
 import { type CollectionRow, type CollectionsById, flattenTree } from './tree.ts';
@@ -32,7 +32,7 @@ export function Collections({ id }: { id: string | undefined }) {
       rows: flattenTree(tree, listRoleCollections(), hasPermissionOn('estate:read', { pillarenv: 'base' })),
     };
   }, []);
-  const counts = useCounts();
+  const counts = useMinionCounts();
   const minionCounts = useMemo(
     () => new Map(counts?.collections.map((count) => [count.id, count.minions])),
     [counts],
@@ -66,7 +66,7 @@ export function Collections({ id }: { id: string | undefined }) {
                 onOpen={open}
                 selection={{ index, set: open }}
               >
-                {(branch) => <BranchLine {...branch} count={getMinionCount(branch)} />}
+                {(row) => <CollectionLine {...row} count={getMinionCount(row)} />}
               </List>
             )
           }
@@ -92,7 +92,7 @@ export function Collections({ id }: { id: string | undefined }) {
   );
 }
 
-function BranchLine({ collection, depth, count }: CollectionRow & { count?: number }) {
+function CollectionLine({ collection, depth, count }: CollectionRow & { count?: number }) {
   return (
     <div class="branch" style={{ '--depth': depth }}>
       <span>{formatName(collection?.id ?? 'base')}</span>

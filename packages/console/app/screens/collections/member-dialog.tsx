@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { useIsHeld } from '../../api/safeguards.ts';
+import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { Picker } from '../../components/picker.tsx';
@@ -48,7 +48,7 @@ export function ChangeMember({ collection, action, onClose }: Props) {
   const preview = useMembershipPreview(
     isPossible ? { master: minion.master, id: minion.id, collections } : undefined,
   );
-  const isHeld = useIsHeld([collection, ...others, ...(minion?.rule_collections ?? [])]);
+  const isHeld = useIsHeldByProtection([collection, ...others, ...(minion?.rule_collections ?? [])]);
   const save = async (member: Minion, reason: string) => {
     await saveMembershipsWithUndo(
       member,
@@ -76,7 +76,7 @@ export function ChangeMember({ collection, action, onClose }: Props) {
           label="Minion"
           isInitiallyOpen
           text={text}
-          onText={(input) => choose(undefined, input)}
+          onTextChange={(input) => choose(undefined, input)}
           options={matches.isStale ? undefined : matches.data}
           describe={({ id, master }) => ({ name: formatName(id), note: `on ${master}` })}
           onPick={(choice) => choose(choice, choice.id)}

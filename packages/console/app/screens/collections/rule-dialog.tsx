@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type Collection, saveRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { useIsHeld } from '../../api/safeguards.ts';
+import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -24,11 +24,11 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const stored = collection.rule as CollectionRule | undefined;
   const [draft, setDraft] = useState(() => toRuleDraft(stored));
   const parsed = useMemo(() => parseRuleDraft(draft), [draft]);
-  const { rule, fault } = parsed;
+  const { rule, problem } = parsed;
   const debounced = useDebounced(parsed);
   const preview = useLoad(
     (signal) => {
-      if (debounced.fault !== undefined) return undefined;
+      if (debounced.problem !== undefined) return undefined;
       const body = { rule: debounced.rule ?? null };
       return callApi('POST /collections/:id/rule/preview', { params: { id }, body, signal });
     },
@@ -37,7 +37,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const isCurrent = debounced === parsed && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
   const dryRun = useLoad((signal) => matches && dryRunRule(id, matches, signal), [matches]);
-  const isHeld = useIsHeld('any');
+  const isHeld = useIsHeldByProtection('any');
   const isChanged = rule !== stored && !isSameValue(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
@@ -74,8 +74,8 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
           <p key={warning}>Warning: {warning}.</p>
         ))}
         <div class="outlook" role="status" aria-busy={!isCurrent}>
-          {fault !== undefined ? (
-            <p>{fault}</p>
+          {problem !== undefined ? (
+            <p>{problem}</p>
           ) : preview.error ? (
             <p class="alarm">Could not preview this rule: {preview.error.message}.</p>
           ) : (

@@ -84,16 +84,16 @@ function toDraftNode(rule: CollectionRule): RuleDraft {
 }
 
 /** Returns the draft's rule, or its first validation error. A draft without conditions has neither. */
-export function parseRuleDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
+export function parseRuleDraft(draft: GroupDraft): { rule?: CollectionRule; problem?: string } {
   const conditions = listConditions(draft);
   if (conditions.length > MAX_CONDITIONS)
-    return { fault: `A rule can have at most ${MAX_CONDITIONS} conditions.` };
+    return { problem: `A rule can have at most ${MAX_CONDITIONS} conditions.` };
   const problem = conditions.map(findProblem).find((candidate) => candidate !== undefined);
-  if (problem !== undefined) return { fault: problem };
+  if (problem !== undefined) return { problem };
   if (conditions.length === 0) return {};
   const rule = toRule(draft);
   return getDepth(rule) > MAX_RULE_DEPTH
-    ? { fault: `A rule can have at most ${MAX_RULE_DEPTH} levels.` }
+    ? { problem: `A rule can have at most ${MAX_RULE_DEPTH} levels.` }
     : { rule };
 }
 

@@ -2,11 +2,11 @@ import { stringifyOrdered } from '@colonnade/value/json';
 import { useComputed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
-import { refresh, useAction } from '../../api/load.ts';
+import { refreshScreen, useAction } from '../../api/load.ts';
 import { restorePillar } from '../../api/pillars.ts';
 import { catchProposed, writeEach } from '../../api/write.ts';
 import { Button } from '../../components/controls.tsx';
-import { useReason } from '../../components/reason.tsx';
+import { useReasonField } from '../../components/reason.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showProposedToast, showToast } from '../../components/toast.tsx';
 import { dropDraft, listDrafts } from '../../editor/drafts.ts';
@@ -42,7 +42,7 @@ function discardChange({ pillar }: PendingChange): void {
 /** Lists unsaved changes and saves them one at a time. Any that are not saved remain as drafts. */
 export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   const { run, error } = useAction();
-  const { reason, field } = useReason('Reason (optional)');
+  const { reason, field } = useReasonField('Reason (optional)');
   const [proposed, setProposed] = useState<{ id: string; change: PendingChange }[]>([]);
   const saveAll = async () => {
     const undos: (() => Promise<unknown>)[] = [];
@@ -69,7 +69,7 @@ export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
       // Report the writes that succeeded, even if a later one failed.
       if (ids.length > 0) showProposedToast(ids, undos.length);
       else if (undos.length > 0) showToast(`${formatCount(undos.length, 'change')} saved.`, undos);
-      else refresh();
+      else refreshScreen();
     }
   };
   return (

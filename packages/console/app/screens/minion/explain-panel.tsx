@@ -32,8 +32,8 @@ type ExplainPanelProps = {
 
 /** Explains a pillar's value: who set it, its layers and its history. */
 export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps) {
-  const cause = row.change ?? row.layers[0];
-  const pid = cause?.pid;
+  const source = row.change ?? row.layers[0];
+  const pid = source?.pid;
   const loaded = useLoad((signal) => (pid ? readVersions(pid, undefined, signal) : undefined), [pid]);
   const versions = loaded.isStale ? [] : (loaded.data?.items ?? []);
   const reason = versions.find(
@@ -57,11 +57,11 @@ export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPa
         </Button>
       </header>
       <KeyValue key={isOpen} row={row} versions={versions} />
-      {cause?.at && (
+      {source?.at && (
         <p class="by">
-          {(row.change && VERBS[row.change.op]) ?? 'Set for'} <ScopeLink pillarenv={cause.pillarenv} /> by{' '}
-          <a href={linkTo(['activity'], { user: cause.by })}>{cause.by}</a>,{' '}
-          <Time at={cause.at} format={formatAgo} />.{reason && <q>{reason}</q>}
+          {(row.change && VERBS[row.change.op]) ?? 'Set for'} <ScopeLink pillarenv={source.pillarenv} /> by{' '}
+          <a href={linkTo(['activity'], { user: source.by })}>{source.by}</a>,{' '}
+          <Time at={source.at} format={formatAgo} />.{reason && <q>{reason}</q>}
         </p>
       )}
       <Actions key={route.value.query.at} row={row} versions={versions} drafts={drafts} />
@@ -69,7 +69,7 @@ export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPa
       <Layers row={row} scopes={scopes} drafts={drafts} />
       {pid && (
         <h3>
-          History in {describeScope(cause.pillarenv).short}{' '}
+          History in {describeScope(source.pillarenv).short}{' '}
           <a href={linkTo(['pillars', pid])}>All versions</a>
         </h3>
       )}

@@ -2,7 +2,7 @@ import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/change-stream.ts';
-import { refresh } from '../../api/load.ts';
+import { refreshScreen } from '../../api/load.ts';
 import { Chip, CollectionLinks, FilterInput, UpdatesButton } from '../../components/controls.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
 import { linkTo, route } from '../../lib/router.ts';
@@ -20,7 +20,7 @@ import { KeyTable } from './table.tsx';
 import { MinionTimeline } from './timeline.tsx';
 import { useMinion } from './use-minion.ts';
 
-const VIEWS: { id?: string; label: string; matches: (row: KeyRow) => boolean }[] = [
+const ROW_FILTERS: { id?: string; label: string; matches: (row: KeyRow) => boolean }[] = [
   { label: 'All', matches: () => true },
   { id: 'overridden', label: 'Overridden', matches: ({ layers }) => layers.length > 1 },
   { id: 'secrets', label: 'Secrets', matches: ({ shown }) => shown?.is_secret === true },
@@ -52,7 +52,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
         ) : (
           <Keys minion={minion} drafts={drafts} />
         )}
-        <UpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refresh} />
+        <UpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refreshScreen} />
       </div>
       {drafts.changes.length > 0 && <DraftTray drafts={drafts} />}
     </div>
@@ -63,10 +63,10 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
   const { rows, current, span, notice } = minion;
   const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
-    const view = VIEWS.find((candidate) => candidate.id === show);
+    const rowFilter = ROW_FILTERS.find((candidate) => candidate.id === show);
     return (
       rows.data?.filter(
-        (row) => view?.matches(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
+        (row) => rowFilter?.matches(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
       ) ?? []
     );
   }, [rows.data, q, show]);
@@ -134,7 +134,7 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
   const memberships = current?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
   // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
   // generation.
-  const countRows = ({ id, matches }: (typeof VIEWS)[number]) =>
+  const countRows = ({ id, matches }: (typeof ROW_FILTERS)[number]) =>
     rows?.filter((row) => matches(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
     <div class="title">
@@ -157,9 +157,16 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
           label="Filter pillars"
           isDisabled={policies !== undefined && route.value.query.show === 'policies'}
         />
-        {VIEWS.filter((view) => view.id !== 'waiting' || current?.generation).map((view) => (
-          <Chip key={view.label} id={view.id} label={view.label} count={countRows(view)} />
-        ))}
+        {ROW_FILTERS.filter((rowFilter) => rowFilter.id !== 'waiting' || current?.generation).map(
+          (rowFilter) => (
+            <Chip
+              key={rowFilter.label}
+              id={rowFilter.id}
+              label={rowFilter.label}
+              count={countRows(rowFilter)}
+            />
+          ),
+        )}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />
         {route.value.query.at === undefined && (

@@ -112,12 +112,15 @@ function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, KeyRow
       paths: fields ? undefined : paths,
     }),
   );
-  const ordered = [...rows.filter((row) => !isDefinition(row)), ...rows.filter(isDefinition)];
+  const ordered = [
+    ...rows.filter((row) => !isPolicyDefinitionRow(row)),
+    ...rows.filter(isPolicyDefinitionRow),
+  ];
   return new Map(ordered.map((row) => [row.name, row]));
 }
 
 /** Whether a row is a rule, directive or technique. */
-export function isDefinition({ name, shown }: KeyRow): boolean {
+export function isPolicyDefinitionRow({ name, shown }: KeyRow): boolean {
   return toPolicyDefinition(name, shown) !== undefined;
 }
 

@@ -9,7 +9,7 @@ import { focusOn } from '../../lib/keyboard.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { getScopeRole, isDefinition, type KeyRow } from './rows.ts';
+import { getScopeRole, isPolicyDefinitionRow, type KeyRow } from './rows.ts';
 import { openPillar, selectPillar } from './selection.ts';
 
 type Heading = { heading: string; count: number };
@@ -99,7 +99,7 @@ function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
   } as const;
   const [changedHeading, unchangedHeading] = headingsByTone[rows[0]?.tone ?? 'none'];
   const groups = Map.groupBy(rows, (row) =>
-    row.tone ? changedHeading : isDefinition(row) ? DEFINITIONS_HEADING : unchangedHeading,
+    row.tone ? changedHeading : isPolicyDefinitionRow(row) ? DEFINITIONS_HEADING : unchangedHeading,
   );
   if (groups.size === 1 && groups.has('Pillars')) return rows;
   return [...groups].flatMap(([heading, group]) => [{ heading, count: group.length }, ...group]);

@@ -35,7 +35,7 @@ export function CollectionOrder({ ids, onChange }: Props) {
       <Picker
         label="Add a collection"
         text={text}
-        onText={setText}
+        onTextChange={setText}
         options={options}
         describe={({ id, name }) => ({ name: formatName(id), note: name === id ? '' : formatName(name) })}
         onPick={add}

@@ -4,7 +4,7 @@ import { callApi } from '../../api/client.ts';
 import { type Minion, saveMemberships } from '../../api/fleet.ts';
 import { useAction, useLoad } from '../../api/load.ts';
 import { hasMinionPermission } from '../../api/permissions.ts';
-import { useIsHeld } from '../../api/safeguards.ts';
+import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -57,7 +57,11 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
   const preview = useMembershipPreview(isChanged ? { master, id, collections } : undefined);
-  const isHeld = useIsHeld([...collections, ...minion.collections, ...(minion.rule_collections ?? [])]);
+  const isHeld = useIsHeldByProtection([
+    ...collections,
+    ...minion.collections,
+    ...(minion.rule_collections ?? []),
+  ]);
   const save = async (reason: string) => {
     await saveMembershipsWithUndo(
       minion,

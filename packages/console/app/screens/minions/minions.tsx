@@ -7,12 +7,12 @@ import { AccessDenied } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { MinionList } from './minion-list.tsx';
-import { PendingChip, PendingList, usePending } from './pending.tsx';
+import { PendingChip, PendingList, usePendingMinions } from './pending.tsx';
 import { RegisterMinion } from './register.tsx';
 import { StateFilters } from './state.tsx';
 
 /** Loads the number of minions in each master and collection, if the user may see them. */
-export function useCounts() {
+export function useMinionCounts() {
   return useLoad((signal) => (canReadEstate() ? callApi('GET /counts', { signal }) : undefined), []).data;
 }
 
@@ -31,9 +31,9 @@ export function Minions() {
 }
 
 function AllMinions() {
-  const counts = useCounts();
+  const counts = useMinionCounts();
   const masters = counts?.masters.map(({ id }) => id);
-  const pending = usePending();
+  const pending = usePendingMinions();
   const [isRegistering, setRegistering] = useState(false);
   const { master = '', show } = route.value.query;
   const hasMaster = !canReadEstate() || Boolean(masters?.length);

@@ -10,10 +10,10 @@ import { formatAgo, formatNumber } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { PendingMinionDialog } from './pending-dialog.tsx';
 
-type Pending = ReturnType<typeof usePending>;
+type PendingMinions = ReturnType<typeof usePendingMinions>;
 
 /** Loads the minions that have sent an inventory but have not been accepted. */
-export function usePending() {
+export function usePendingMinions() {
   const { master } = route.value.query;
   return usePages(
     (cursor, signal) =>
@@ -22,12 +22,12 @@ export function usePending() {
   );
 }
 
-export function PendingChip({ pending: { data, loadMore } }: { pending: Pending }) {
+export function PendingChip({ pending: { data, loadMore } }: { pending: PendingMinions }) {
   if (data && loadMore) return <Chip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
   return <Chip id="pending" label="Pending" count={data?.length} />;
 }
 
-export function PendingList({ pending }: { pending: Pending }) {
+export function PendingList({ pending }: { pending: PendingMinions }) {
   const { q = '', master } = route.value.query;
   const [chosen, setChosen] = useState<Inventory>();
   const rows = useMemo(

@@ -3,7 +3,7 @@ import { pluralize } from '@colonnade/contracts/plural';
 import { useMemo } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
-import { type LoadState, PAGE_SIZE, readPages, refresh, useLoad } from '../../api/load.ts';
+import { type LoadState, PAGE_SIZE, readPages, refreshScreen, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission, listRoleCollections } from '../../api/permissions.ts';
 import { readProposalActions } from '../../api/proposals.ts';
 import { CollectionLinks, Time, UpdatesButton } from '../../components/controls.tsx';
@@ -101,7 +101,7 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
         </Card>
         <UpdatesButton
           text={latestClock.value > shownClock && !changes.isStale && 'Something changed. Show it'}
-          onShow={refresh}
+          onShow={refreshScreen}
         />
       </div>
     </div>

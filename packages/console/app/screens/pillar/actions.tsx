@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { hasPermissionOn } from '../../api/permissions.ts';
 import type { PillarVersionView } from '../../api/pillars.ts';
 import { Button } from '../../components/controls.tsx';
-import { Editor } from '../../components/editor.tsx';
+import { PillarEditor } from '../../components/editor.tsx';
 import { canRestore, RestoreForm } from '../../components/restore-form.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
 import { toPolicyDefinition } from '../../lib/policies.ts';
@@ -32,7 +32,7 @@ export function Actions({ pid, current, selected, before, children }: ActionsPro
     if (isSaved) setQuery({ version: undefined });
     focusOn('.version');
   };
-  if (task === 'Change') return <Editor pid={pid} onClose={close} />;
+  if (task === 'Change') return <PillarEditor pid={pid} onClose={close} />;
   if (task === 'restore') return <RestoreForm request={{ pid, current, desired }} onClose={close} />;
   if (task !== undefined) {
     const Form = FORMS[task];

@@ -1,7 +1,7 @@
 import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { callApi, isAdmin, withReason } from '../../api/client.ts';
-import { isTransient, refresh, useAction, useLoad } from '../../api/load.ts';
+import { callApi, isAdmin, withReasonHeader } from '../../api/client.ts';
+import { isTransient, refreshScreen, useAction, useLoad } from '../../api/load.ts';
 import { canAcknowledge, isCurrentUser } from '../../api/protections.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
@@ -42,7 +42,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
       focusOn('.decisions');
       await send().catch((error) => {
         // A refusal usually means that the plan or the proposal has changed.
-        refresh();
+        refreshScreen();
         throw error;
       });
       showToast(`You ${pastTense} it.`);
@@ -65,7 +65,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
   };
   const runStep = (step: Step, reason: string) => {
     const { route, done } = STEPS[step];
-    const send = () => callApi(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) });
+    const send = () => callApi(`POST /proposals/:id/${route}`, { params, headers: withReasonHeader(reason) });
     decide(done, step === 'Approve and apply' ? approveAndApply : send);
   };
   const isLastApproval = plan?.may.approve && lacksOnlyOwnApproval(plan);

@@ -13,7 +13,7 @@ export function describeProposalState({ state, waiting, outdated, ended, for_git
 }
 
 /** Names what a proposal changes, such as `nginx:workers in collection web, and 2 more`. */
-export function summarizeChanges({ changes: [first, ...others], changes_more }: ProposalView): string {
+export function summarizeProposal({ changes: [first, ...others], changes_more }: ProposalView): string {
   if (first === undefined) return '';
   const otherCount = others.length + changes_more;
   const subject =

@@ -9,7 +9,7 @@ import { List } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate, route } from '../../lib/router.ts';
-import { describeProposalState, summarizeChanges } from './descriptions.ts';
+import { describeProposalState, summarizeProposal } from './descriptions.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {
@@ -94,7 +94,7 @@ function Rows({ proposals, loadMore, isFiltered }: RowsProps) {
           <span class={proposal.waiting ? (proposal.state === 'open' ? 'is' : 'urgent') : undefined}>
             {describeProposalState(proposal)}
           </span>
-          <span>{escapeInvisible(summarizeChanges(proposal))}</span>
+          <span>{escapeInvisible(summarizeProposal(proposal))}</span>
           <span>
             {escapeInvisible(proposal.author)}, <Time at={proposal.created_at} />
           </span>

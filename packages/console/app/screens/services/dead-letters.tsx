@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { callApi, type ListItem, withReason } from '../../api/client.ts';
-import { refresh, useAction, usePages } from '../../api/load.ts';
+import { callApi, type ListItem, withReasonHeader } from '../../api/client.ts';
+import { refreshScreen, useAction, usePages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button, Time } from '../../components/controls.tsx';
@@ -134,8 +134,10 @@ async function resolveDeadLetters(
   reason = '',
 ): Promise<void> {
   const body = choice === 'all' ? {} : { number: BigInt(choice.number) };
-  const request = { params: { id }, body, headers: withReason(reason) };
-  const { count } = await callApi(`POST /services/:id/dead-letters/${action}`, request).finally(refresh);
+  const request = { params: { id }, body, headers: withReasonHeader(reason) };
+  const { count } = await callApi(`POST /services/:id/dead-letters/${action}`, request).finally(
+    refreshScreen,
+  );
   const eventCount = formatCount(count, 'event');
   showToast(
     action === 'replay' ? `Put ${eventCount} back in the inbox of ${id}.` : `Discarded ${eventCount}.`,

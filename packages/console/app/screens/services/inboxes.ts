@@ -3,25 +3,25 @@ import { ApiError, type ApiResponse, callApi, type ListItem } from '../../api/cl
 import { PAGE_SIZE, readPages } from '../../api/load.ts';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 
-/** `inbox` is missing if the service has no subscription, and `fault` says why it could not be read. */
+/** `inbox` is missing if the service has no subscription, and `inboxError` says why it could not be read. */
 export type ServiceWithInbox = ListItem<'GET /services'> & {
   inbox?: ApiResponse<'GET /services/:id/subscription'>;
-  fault?: string;
+  inboxError?: string;
 };
 
 export function formatEventTypes({ types }: ServiceWithInbox): string {
   return types.map(({ type }) => type).join(', ');
 }
 
-export function describeBacklog({ inbox, fault }: ServiceWithInbox): string | undefined {
-  if (inbox === undefined) return fault && 'unknown';
+export function describeBacklog({ inbox, inboxError }: ServiceWithInbox): string | undefined {
+  if (inbox === undefined) return inboxError && 'unknown';
   // During an upgrade, an older pillar-api counts only the events in the inbox.
   const count = formatNumber(inbox.waiting + (inbox.waiting_in_streams ?? 0));
   return inbox.is_full ? `${count}, inbox full` : count;
 }
 
-export function describeInboxError({ inbox, fault }: ServiceWithInbox): string | undefined {
-  if (fault !== undefined) return `Could not read the inbox: ${fault}`;
+export function describeInboxError({ inbox, inboxError }: ServiceWithInbox): string | undefined {
+  if (inboxError !== undefined) return `Could not read the inbox: ${inboxError}`;
   return inbox?.last_error_at && `${formatName(inbox.last_error ?? '')} (${formatAgo(inbox.last_error_at)})`;
 }
 
@@ -45,6 +45,6 @@ export async function withInbox(service: ServiceWithInbox, signal: AbortSignal):
     };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    return { ...service, fault: error.message };
+    return { ...service, inboxError: error.message };
   }
 }

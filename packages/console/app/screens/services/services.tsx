@@ -50,7 +50,7 @@ export function WaitingCount(service: ServiceWithInbox) {
   return service.inbox?.is_full ? <b class="urgent">{text}</b> : text;
 }
 
-export function DeadLetterCount({ inbox, fault }: ServiceWithInbox) {
+export function DeadLetterCount({ inbox, inboxError }: ServiceWithInbox) {
   if (inbox?.dead_letters) return <b class="urgent">{formatNumber(inbox.dead_letters)}</b>;
-  return fault ? 'unknown' : inbox && 'none';
+  return inboxError ? 'unknown' : inbox && 'none';
 }

@@ -1,6 +1,6 @@
 import { formatName } from '@colonnade/value/json';
 import { type ApiResponse, callApi } from '../../api/client.ts';
-import { refresh, useAction, useLoad } from '../../api/load.ts';
+import { refreshScreen, useAction, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { TableCard } from '../../components/sheet.tsx';
@@ -18,7 +18,7 @@ const POLL_INTERVAL_MS = 3000;
 export async function startGeneration(all: boolean): Promise<void> {
   await callApi('POST /generations', { body: { all } });
   showToast('A new generation will start shortly.');
-  refresh();
+  refreshScreen();
 }
 
 /** The running generation, the buttons that start one, the latest ones, and the installed hooks. */

@@ -16,7 +16,7 @@ export const SYSTEM_VIEWS = {
 } as const;
 export type ViewId = keyof typeof SYSTEM_VIEWS;
 
-export function isView(id: string): id is ViewId {
+export function isSystemView(id: string): id is ViewId {
   return Object.hasOwn(SYSTEM_VIEWS, id);
 }
 

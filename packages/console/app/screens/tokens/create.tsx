@@ -2,8 +2,8 @@ import type { Role } from '@colonnade/contracts';
 import { ROLES } from '@colonnade/contracts/roles';
 import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { type ApiResponse, callApi, withReason } from '../../api/client.ts';
-import { refresh, useLoad } from '../../api/load.ts';
+import { type ApiResponse, callApi, withReasonHeader } from '../../api/client.ts';
+import { refreshScreen, useLoad } from '../../api/load.ts';
 import { readCollections } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
@@ -14,9 +14,9 @@ import { DAY_MS, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { formatRoles } from '../../lib/roles.ts';
 import {
-  findScopeProblem,
-  NEW_SCOPE,
-  type ScopeDraft,
+  findScopedRoleProblem,
+  NEW_SCOPED_ROLE,
+  type ScopedRoleDraft,
   ScopedRoleFields,
   toScopedRole,
 } from './scoped-role.tsx';
@@ -44,16 +44,16 @@ export function CreateToken({ onClose }: { onClose: () => void }) {
 function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => void; onClose: () => void }) {
   const [sub, setSub] = useState('');
   const [roles, setRoles] = useState<Role[]>([]);
-  const [scopes, setScopes] = useState<ScopeDraft[]>([]);
+  const [scopes, setScopes] = useState<ScopedRoleDraft[]>([]);
   const [days, setDays] = useState('30');
   const grantedRoles = { roles, scoped_roles: scopes.map(toScopedRole) };
-  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopeProblem);
+  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopedRoleProblem);
   const isValidLifetime = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
   const create = async (reason: string) => {
     const expires_in_s = days.trim() ? BigInt((Number(days) * DAY_MS) / 1000) : undefined;
     const body = { sub: sub.trim(), ...grantedRoles, expires_in_s };
-    onCreated(await callApi('POST /tokens', { body, headers: withReason(reason) }));
-    refresh();
+    onCreated(await callApi('POST /tokens', { body, headers: withReasonHeader(reason) }));
+    refreshScreen();
   };
   const isReady = sub.trim() !== '' && hasRoles && isValidLifetime;
   return (
@@ -92,15 +92,15 @@ function ScopedRoles({
   scopes,
   onChange,
 }: {
-  scopes: ScopeDraft[];
-  onChange: (scopes: ScopeDraft[]) => void;
+  scopes: ScopedRoleDraft[];
+  onChange: (scopes: ScopedRoleDraft[]) => void;
 }) {
   const collectionIds = useLoad(
     async (signal) => new Set((await readCollections(signal)).map(({ id }) => id)),
     [],
   );
   const add = () => {
-    onChange([...scopes, NEW_SCOPE]);
+    onChange([...scopes, NEW_SCOPED_ROLE]);
     requestAnimationFrame(() => focusOn('.scoped:last-of-type select'));
   };
   const remove = (index: number) => {

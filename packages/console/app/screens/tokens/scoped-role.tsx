@@ -7,16 +7,21 @@ import { TARGET_LABELS } from '../../lib/scopes.ts';
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
 const TARGETS = Object.entries(TARGET_LABELS) as [TgtType, string][];
 
-export type ScopeDraft = {
+export type ScopedRoleDraft = {
   role: ScopedRole['role'];
   collections: string;
   prefixes: string;
   targets: TgtType[];
 };
 
-export const NEW_SCOPE: ScopeDraft = { role: 'editor', collections: '', prefixes: '', targets: [] };
+export const NEW_SCOPED_ROLE: ScopedRoleDraft = {
+  role: 'editor',
+  collections: '',
+  prefixes: '',
+  targets: [],
+};
 
-export function toScopedRole({ role, collections, prefixes, targets }: ScopeDraft): ScopedRole {
+export function toScopedRole({ role, collections, prefixes, targets }: ScopedRoleDraft): ScopedRole {
   const lists = {
     tgt_types: targets,
     collections: splitList(collections),
@@ -26,7 +31,7 @@ export function toScopedRole({ role, collections, prefixes, targets }: ScopeDraf
 }
 
 /** Explains why a scoped role would be rejected or would cover nothing. */
-export function findScopeProblem(draft: ScopeDraft): string | undefined {
+export function findScopedRoleProblem(draft: ScopedRoleDraft): string | undefined {
   const { tgt_types, collections, name_prefixes } = toScopedRole(draft);
   if (!tgt_types && !collections && !name_prefixes)
     return 'Limit this role to collections, names or targets.';
@@ -43,10 +48,10 @@ function splitList(text: string): string[] {
 }
 
 type Props = {
-  draft: ScopeDraft;
+  draft: ScopedRoleDraft;
   /** The IDs of the existing collections, once they have loaded. */
   collectionIds: ReadonlySet<string> | undefined;
-  onChange: (draft: ScopeDraft) => void;
+  onChange: (draft: ScopedRoleDraft) => void;
   onRemove: () => void;
 };
 
@@ -89,7 +94,7 @@ export function ScopedRoleFields({ draft, collectionIds, onChange, onRemove }: P
           Remove this role
         </Button>
         <span class="faint" role="status">
-          {findScopeProblem(draft)}
+          {findScopedRoleProblem(draft)}
         </span>
       </div>
     </fieldset>

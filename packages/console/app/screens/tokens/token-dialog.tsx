@@ -1,6 +1,6 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { callApi, type ListItem, user, withReason } from '../../api/client.ts';
+import { callApi, type ListItem, user, withReasonHeader } from '../../api/client.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
@@ -12,7 +12,7 @@ import { formatRoles } from '../../lib/roles.ts';
 export type Token = ListItem<'GET /tokens'>;
 
 /** Whether the console is currently signed in with this token. */
-export function isInUse({ id }: Token): boolean {
+export function isCurrentToken({ id }: Token): boolean {
   return id === user.value?.token_id;
 }
 
@@ -22,9 +22,9 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
   const name = `${token.identity ? 'sign-in' : 'token'} for ${formatName(token.sub)}`;
   const canDelete = hasGlobalPermission('token:write');
   // A token cannot delete itself, or the last admin could lock everyone out.
-  const isSelfDeletion = canDelete && isInUse(token) && token.identity === undefined;
+  const isSelfDeletion = canDelete && isCurrentToken(token) && token.identity === undefined;
   const remove = async (reason: string) => {
-    await callApi('DELETE /tokens/:id', { params: { id: token.id }, headers: withReason(reason) });
+    await callApi('DELETE /tokens/:id', { params: { id: token.id }, headers: withReasonHeader(reason) });
     showToast(`The ${name} was deleted.`);
     onClose();
   };
@@ -35,7 +35,7 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
         <ConfirmForm title={`Delete the ${name}`} action="Delete" onConfirm={remove} onCancel={onClose}>
           <Facts token={token} />
           <p>It stops working immediately. This cannot be undone.</p>
-          {isInUse(token) && <p class="alarm">You are using it here. Deleting it signs you out.</p>}
+          {isCurrentToken(token) && <p class="alarm">You are using it here. Deleting it signs you out.</p>}
         </ConfirmForm>
       ) : (
         <Notice title={`The ${name}`} onClose={onClose} otherButton={button}>

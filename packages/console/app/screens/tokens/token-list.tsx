@@ -10,7 +10,7 @@ import { DAY_MS, formatAgo, formatCount, formatShortTime } from '../../lib/forma
 import { formatRoles } from '../../lib/roles.ts';
 import { route } from '../../lib/router.ts';
 import { CreateToken } from './create.tsx';
-import { isInUse, type Token, TokenDialog } from './token-dialog.tsx';
+import { isCurrentToken, type Token, TokenDialog } from './token-dialog.tsx';
 
 const EXPIRY_WARNING_MS = 14 * DAY_MS;
 
@@ -76,7 +76,7 @@ function TokenLine({ token }: { token: Token }) {
     <div class="machine token">
       <b>
         {formatName(sub)} {identity && <small class="kind">sign-in</small>}{' '}
-        {isInUse(token) && <small class="kind">in use here</small>}
+        {isCurrentToken(token) && <small class="kind">in use here</small>}
       </b>
       <span>{formatRoles(token)}</span>
       <span>

@@ -13,7 +13,7 @@ import { computeDigest } from '../../text.ts';
 import { buildHttpProbe } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate } from './pod-settings.ts';
-import { buildSelector, buildSpreadConstraints, POD_DEFAULTS, securityContext } from './pods.ts';
+import { buildSelector, buildSpreadConstraints, CONTAINER_SECURITY_CONTEXT, POD_DEFAULTS } from './pods.ts';
 import { getResourceRequests } from './resources.ts';
 import { buildSecret } from './secrets.ts';
 
@@ -109,7 +109,7 @@ function buildGatewayPod(site: Installation) {
     livenessProbe: { ...buildProbe('/'), failureThreshold: 6 },
     lifecycle: { preStop: { exec: { command: ['sleep', String(LOAD_BALANCER_DELAY_S)] } } },
     resources: { requests: getResourceRequests(site, 'proxy') },
-    securityContext,
+    securityContext: CONTAINER_SECURITY_CONTEXT,
     volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
   };
   const sources = [{ configMap: { name: GATEWAY } }, { secret: { name: GATEWAY } }];

@@ -82,7 +82,7 @@ export const POD_DEFAULTS = {
     seccompProfile: { type: 'RuntimeDefault' },
   },
 };
-export const securityContext = {
+export const CONTAINER_SECURITY_CONTEXT = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
@@ -130,7 +130,7 @@ export function buildPartPod(site: Installation, workload: Workload) {
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...buildLifecycle(site, part),
     resources: { requests: getResourceRequests(site, part) },
-    securityContext,
+    securityContext: CONTAINER_SECURITY_CONTEXT,
     // This shows in `kubectl describe` why an extra pod doesn't run.
     ...(part === 'audit-sink' && { terminationMessagePolicy: 'FallbackToLogsOnError' }),
     volumeMounts: [
@@ -172,13 +172,13 @@ export function buildCommandPod(site: Installation, args: readonly string[]) {
   );
 }
 
-const PROVISION_ONCE = `node ${getBundlePath('colonnade')} deploy provision --file ${POD_CONFIG_FILE}`;
+const PROVISION_COMMAND = `node ${getBundlePath('colonnade')} deploy provision --file ${POD_CONFIG_FILE}`;
 
 /** The Job's pod lets the provisioning pod go first, so that they don't both set up new servers. */
 export function buildProvisionJobPod(site: Installation) {
   const pod = buildToolPod(site, [], [buildSiteVolume(site)]);
   const wait = shellQuote(buildProvisionerWaitProgram(`http://${PROVISIONER_NAME}:${PROVISION_PORT}`));
-  const command = ['/bin/sh', '-ec', `ulimit -c 0; node -e ${wait}; exec ${PROVISION_ONCE}`];
+  const command = ['/bin/sh', '-ec', `ulimit -c 0; node -e ${wait}; exec ${PROVISION_COMMAND}`];
   return { ...pod, containers: pod.containers.map((container) => ({ ...container, command })) };
 }
 
@@ -187,7 +187,7 @@ const PROVISION_SCRIPT = `ulimit -c 0; trap 'exit 143' TERM
 if node ${IN_POD_PROGRAM} can-provision 2>/dev/null; then exec node ${IN_POD_PROGRAM} provision; fi
 echo 'This image cannot order upgrades. It provisions once the Secret "operator" matches its manifest.' >&2
 until grep -qsxF "$FILES_DIGEST" /site/secrets/digest; do sleep 5; done
-${PROVISION_ONCE} & wait $!
+${PROVISION_COMMAND} & wait $!
 node -e 'require("http").createServer((_, response) => response.end()).listen(${PROVISION_PORT})' & wait $!`;
 
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
@@ -265,7 +265,7 @@ function buildToolPod(
     command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
     resources: { requests: getResourceRequests(site, 'tool') },
-    securityContext,
+    securityContext: CONTAINER_SECURITY_CONTEXT,
     volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
   };
   const sources = volumes.map(({ mountPath: _, ...source }) => source);

@@ -32,7 +32,7 @@ export const FILES_DIGEST_ENV = {
  * manifest that is late. The signal is repeated, because process 1 misses it until it has a handler. The kubelet
  * would turn `$$` into `$`.
  */
-const RESTART_ON_MATCH = `is_current() { ${HAS_CURRENT_SECRET}; }
+const RESTART_ON_MATCH_SCRIPT = `is_current() { ${HAS_CURRENT_SECRET}; }
 if ! is_current; then
   echo "The Secret was not written with this pod's manifest. The pod will restart when they match." >&2
   (until is_current; do sleep 5; done; while kill \${$}; do sleep 45; done) &
@@ -52,7 +52,7 @@ export function buildStartScript(site: Installation, part: Part): string {
     `pod=${isService(part) ? '0' : `\${POD_NAME##*-}`}`,
     ...(isService(part) ? [`node -e ${shellQuote(upgradeWaitProgram)} & wait $!`] : []),
     ...(isStateless(part) ? [] : [buildSecretWaitScript(state)]),
-    RESTART_ON_MATCH,
+    RESTART_ON_MATCH_SCRIPT,
     `for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done`,
     `mkdir -p ${state}`,
     // The kubelet opens every file to the group when it applies fsGroup again.

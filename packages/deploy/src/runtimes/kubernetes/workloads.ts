@@ -104,7 +104,7 @@ function buildAutoscaler(site: Installation, name: Workload): KubernetesManifest
       ? { type: 'Utilization', averageUtilization: 100 }
       : { type: 'AverageValue', averageValue: '500m' };
   const cpu = { type: 'Resource', resource: { name: 'cpu', target } };
-  const lag = {
+  const backlog = {
     type: 'Pods',
     pods: {
       metric: { name: 'colonnade_merger_backlog_seconds' },
@@ -114,7 +114,7 @@ function buildAutoscaler(site: Installation, name: Workload): KubernetesManifest
   const scaleTargetRef = { apiVersion: 'apps/v1', kind, name };
   // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
   // missing.
-  const metrics = name === 'pillar-merger' && site.config.scale_on_backlog ? [cpu, lag] : [cpu];
+  const metrics = name === 'pillar-merger' && site.config.scale_on_backlog ? [cpu, backlog] : [cpu];
   const minReplicas = getMinReplicas(site, name);
   return buildManifest('autoscaling/v2', 'HorizontalPodAutoscaler', name, {
     spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },

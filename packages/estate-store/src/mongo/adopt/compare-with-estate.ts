@@ -19,7 +19,7 @@ export type MissingTargets = {
 };
 
 /** The result of comparing a record with the estate: its problems, or that it was adopted earlier. */
-export type EstateComparison = { misfits: readonly AdoptionProblem[]; isAdopted: boolean };
+export type EstateComparison = { problems: readonly AdoptionProblem[]; isAdopted: boolean };
 
 /** Compares one chunk with the estate. Call it for each chunk of a collection in turn. */
 export type CompareChunk = (records: readonly PillarRecord[]) => Promise<EstateComparison[]>;
@@ -41,16 +41,16 @@ export function createEstateComparer(
     const closedKids = await readClosedKids(tables, connection.limit);
     const { taken, adopted } = await findCollisions(tables, records, inPlace);
     return records.map((record) => {
-      if (adopted.has(record)) return { misfits: [], isAdopted: true };
+      if (adopted.has(record)) return { problems: [], isAdopted: true };
       const kid = getKid(record.value);
-      const misfits: AdoptionProblem[] = [
+      const problems: AdoptionProblem[] = [
         ...(taken.has(record) ? (['taken'] as const) : []),
         ...(kid !== undefined && closedKids.includes(kid) ? (['kid_closed'] as const) : []),
         ...(hasOtherOwner(record, owners, missing) ? (['owner'] as const) : []),
       ];
-      if (misfits.length === 0 && isDuplicate(record)) misfits.push('twice');
-      if (misfits.length === 0) recordMissingTargets(record, owners, fleet, missing);
-      return { misfits, isAdopted: false };
+      if (problems.length === 0 && isDuplicate(record)) problems.push('twice');
+      if (problems.length === 0) recordMissingTargets(record, owners, fleet, missing);
+      return { problems, isAdopted: false };
     });
   };
 }

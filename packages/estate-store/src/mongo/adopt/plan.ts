@@ -90,7 +90,7 @@ export async function buildAdoptionPlan(
       else
         tally.recordValidation(
           validation,
-          'record' in validation ? (comparison?.misfits ?? []) : validation.misfits,
+          'record' in validation ? (comparison?.problems ?? []) : validation.problems,
         );
     }
   }

@@ -29,7 +29,7 @@ const validate = (document: object, options = OPTIONS) => {
 
 const findProblems = (document: object, options = OPTIONS) => {
   const result = validate(document, options);
-  return 'record' in result ? [] : result.misfits;
+  return 'record' in result ? [] : result.problems;
 };
 
 test('a Salt.Box document becomes a pillar with the same ID, and missing fields come from the ID and the adopting user', () => {

@@ -55,7 +55,7 @@ export type AdoptionProblem =
 
 export type DocumentValidation = { id: string } & (
   | { record: PillarRecord }
-  | { misfits: readonly AdoptionProblem[] }
+  | { problems: readonly AdoptionProblem[] }
 );
 
 type RawFields = Record<keyof AdoptFields, unknown>;
@@ -81,7 +81,7 @@ export function validateDocument(
   const raw = mapFields(document, options.fields);
   const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(raw.pid);
   const value = readValue(raw.value);
-  const misfits: readonly AdoptionProblem[] = [
+  const problems: readonly AdoptionProblem[] = [
     ...problemIf('pid', pid === undefined),
     ...checkTarget(raw),
     ...problemIf('name', !zPillarName.safeParse(raw.name).success),
@@ -89,10 +89,10 @@ export function validateDocument(
     ...problemIf('origin', !hasValidOrigin(raw)),
     ...checkValue(value, raw.is_secret === true),
   ];
-  if (misfits.length > 0 || pid === undefined || value === undefined) return { id, misfits };
+  if (problems.length > 0 || pid === undefined || value === undefined) return { id, problems };
   const record = { pid, value, ...readTarget(raw), ...readOrigin(raw, document._id, options) };
   return options.inPlace && hasReservedField(document, record)
-    ? { id, misfits: ['reserved'] }
+    ? { id, problems: ['reserved'] }
     : { id, record };
 }
 

@@ -18,15 +18,15 @@ export type MinionWithFacts = { minion: MinionRecord; facts: InventoryFacts | un
 /**
  * Yields stored minions with their facts. It holds one page at a time, and lets other requests run between pages.
  * @param keys all minions by default, in the store's order
- * @param isWanted decides whose inventory is worth reading
+ * @param shouldInclude decides whose inventory is worth reading
  */
 export async function* readMinionsWithFacts(
   store: Store,
   keys?: readonly string[],
-  isWanted: (minion: MinionRecord) => boolean = () => true,
+  shouldInclude: (minion: MinionRecord) => boolean = () => true,
 ): AsyncGenerator<MinionWithFacts[]> {
   for await (const page of keys === undefined ? readAll(store) : readByKeys(store, keys)) {
-    const minions = page.filter(isWanted);
+    const minions = page.filter(shouldInclude);
     const inventories = await store.pickInventories(minions.map(formatMinionKey));
     yield minions.map((minion) => {
       const inventory = inventories.get(formatMinionKey(minion));

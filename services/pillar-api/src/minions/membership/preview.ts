@@ -27,8 +27,8 @@ export async function previewRule(
     showsMatches: true,
   });
   const { matches = [] } = outcome;
-  const sample = (isWanted: (match: (typeof matches)[number]) => boolean | undefined) => {
-    const selected = matches.filter(isWanted);
+  const sample = (shouldInclude: (match: (typeof matches)[number]) => boolean | undefined) => {
+    const selected = matches.filter(shouldInclude);
     return {
       count: selected.length,
       minions: selected.slice(0, MAX_LISTED_MINIONS).map(({ minion }) => formatMinionKey(minion)),

@@ -4,7 +4,7 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, hooksGenerate, hooksProgress } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
-import { watchEvidence } from './evidence.ts';
+import { createStateEvidence } from './evidence.ts';
 import { recordMinionEvidence } from './record.ts';
 
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
@@ -18,7 +18,7 @@ test('states are trusted only while generations run and report, and a lost repor
     return { generations: [{ id: 'g1', status: runner.status, failed_count: 0 }] };
   };
   const bus = { listServices: async () => [], request } as unknown as Bus;
-  const evidence = watchEvidence({
+  const evidence = createStateEvidence({
     store,
     bus,
     isRefused: () => runner.isRefused,

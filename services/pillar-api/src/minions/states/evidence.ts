@@ -43,7 +43,7 @@ const BUDGET_MS = 5000;
 /** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
 const REQUEST_INTERVAL_MS = 600_000;
 
-export function watchEvidence({
+export function createStateEvidence({
   store,
   bus,
   isRefused,
@@ -55,9 +55,9 @@ export function watchEvidence({
   let unreported: { sinceMs: number; requestedMs?: number } | undefined;
 
   async function findGap(): Promise<EvidenceGap | undefined> {
-    const canKeep = (await store.canStoreEvidence?.()) ?? true;
+    const canStore = (await store.canStoreEvidence?.()) ?? true;
     const services = await bus.listServices();
-    if (!canKeep || isRefused()) {
+    if (!canStore || isRefused()) {
       // Ask for the missing reports as soon as they can get through.
       unreported = undefined;
       return { kind: isRefused() ? 'nats' : 'role' };

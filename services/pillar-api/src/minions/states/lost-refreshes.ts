@@ -18,7 +18,7 @@ const MAX_LOOKUPS = 10;
 const MAX_CACHED_GENERATIONS = 10_000;
 const BUDGET_MS = 2000;
 
-export function watchRefreshes({
+export function createLostRefreshFinder({
   store,
   bus,
 }: {

@@ -11,10 +11,10 @@ import {
 import { tempDir } from '../../../../../test/support/temp.ts';
 import type { HealthEvidence } from '../../health/evidence.ts';
 import { unlistedKeysCheck } from '../../health/unlisted-keys.ts';
-import { watchRefreshes } from './lost-refreshes.ts';
+import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 import { readClock, recordMinionEvidence } from './record.ts';
-import { findSilentSinceMs, type ReportReception, watchSilence } from './silence.ts';
+import { createSilenceTracker, findSilentSinceMs, type ReportReception } from './silence.ts';
 
 const MINUTE_MS = 60_000;
 const master = 'm1';
@@ -29,7 +29,7 @@ async function start(ids: readonly string[] = ['web']) {
   /** `reply` is hook-runner's description of any generation, or its error. */
   const report = (status: Partial<MasterStatus>, reply: object = {}) => {
     const request = async () => (reply instanceof Error ? Promise.reject(reply) : reply);
-    const findLost = watchRefreshes({ store, bus: { request } as unknown as Bus });
+    const findLost = createLostRefreshFinder({ store, bus: { request } as unknown as Bus });
     return handleMasterStatus(
       { store, findLost },
       { master, host: 'a', at_ms: Date.now(), ...status },
@@ -110,7 +110,7 @@ test('silence counts only while Colonnade can listen, and a working master forge
   await using world = await start();
   const { store, clock } = world;
   await world.report({ summary });
-  let markSilentHosts = watchSilence({ store });
+  let markSilentHosts = createSilenceTracker({ store });
   let nowMs = Date.now();
   const isSilentAfter = async (minutes: number, reception: ReportReception = 'yes') => {
     for (let i = 0; i < minutes; i++) {
@@ -122,13 +122,13 @@ test('silence counts only while Colonnade can listen, and a working master forge
   assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
   nowMs += 60 * MINUTE_MS;
   assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
-  markSilentHosts = watchSilence({ store });
+  markSilentHosts = createSilenceTracker({ store });
   assert.equal(await isSilentAfter(5), false, 'after a restart');
   assert.deepEqual([await isSilentAfter(9, 'older'), await isSilentAfter(64)], [false, false]);
   assert.equal(await isSilentAfter(1), true);
 
   nowMs += 8 * 24 * 60 * MINUTE_MS;
-  markSilentHosts = watchSilence({ store });
+  markSilentHosts = createSilenceTracker({ store });
   assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
   await store.recordMinionEvidence({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);

@@ -3,7 +3,7 @@ import { clipText, estateRecordOutcomes, estateRecordVerdicts, zMinionPath } fro
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import { requireInventorySender } from '../../auth/rights.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
-import { watchRefreshes } from './lost-refreshes.ts';
+import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 
 const MAX_REASON_CHARS = 2048;
@@ -18,14 +18,14 @@ export async function readClock(store: Pick<EstateStore, 'snapshot'>) {
 /** @throws ColonnadeError `unavailable` */
 export async function recordMinionEvidence(
   store: Pick<EstateStore, 'snapshot' | 'recordMinionEvidence'>,
-  notes: Omit<MinionEvidence, 'clock' | 'nowMs'>,
+  evidence: Omit<MinionEvidence, 'clock' | 'nowMs'>,
 ): Promise<void> {
-  await store.recordMinionEvidence({ ...notes, clock: await readClock(store), nowMs: Date.now() });
+  await store.recordMinionEvidence({ ...evidence, clock: await readClock(store), nowMs: Date.now() });
 }
 
 /** The bus endpoints on which mergers and hook-runner report about minions. */
-export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
-  const findLost = watchRefreshes({ store, bus });
+export function createMinionReportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
+  const findLost = createLostRefreshFinder({ store, bus });
   return [
     createRoute(estateRecordOutcomes, async ({ outcomes, served, status }) => {
       if (status !== undefined)

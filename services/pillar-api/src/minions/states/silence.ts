@@ -28,7 +28,7 @@ export function getLastContactMs(report: ReportRow | undefined): number {
  * Returns a function that marks the hosts that have stopped reporting. Call it at least once a minute. Any break in
  * reception restarts the wait, so an outage or a restart is never blamed on a master.
  */
-export function watchSilence({ store }: { store: EstateStore }) {
+export function createSilenceTracker({ store }: { store: EstateStore }) {
   let lastCheckMs = 0;
   let receivingSinceMs = 0;
   let olderAtMs = 0;

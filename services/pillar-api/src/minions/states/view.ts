@@ -1,4 +1,4 @@
-import { setImmediate as yieldTurn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
 import {
   findMissingGeneration,
@@ -128,7 +128,7 @@ export async function listMinionsWithStatus(
     next = page.next;
     if (next === undefined || last !== undefined) break;
     // SQLite reads on this thread, so let other requests run.
-    await yieldTurn();
+    await setImmediate();
   }
   return { rows: matches, next };
 }

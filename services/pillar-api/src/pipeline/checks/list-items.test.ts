@@ -21,10 +21,10 @@ test('a long list can be edited throughout, but edited items stay unpaired once 
   const before = filesWith('0600', 200);
   const after = filesWith('0640', 200);
   assert.deepEqual(pairListItems(before, after, createComparisonBudget()), [...before.keys()]);
-  const budget = { left: 10_000 };
+  const budget = { remaining: 10_000 };
   const paired = pairListItems(before, after, budget);
   assert.deepEqual([paired[0], paired.at(-1)], [0, undefined]);
-  assert.ok(budget.left > -10_000);
+  assert.ok(budget.remaining > -10_000);
   assert.deepEqual(pairListItems(before, before, budget), [...before.keys()]);
 });
 

@@ -7,12 +7,12 @@ const SECRET = Symbol('secret');
 /** A value as a tree whose leaves are secrets and the texts of plain fields. */
 type FieldTree = typeof SECRET | string | Map<PathStep, FieldTree>;
 /** The number of field comparisons that remain. */
-type Budget = { left: number };
+type Budget = { remaining: number };
 
 const EQUAL = 2;
 
 /** Each edited item is compared with every other, so one budget limits the work for all the lists in a value. */
-export const createComparisonBudget = (): Budget => ({ left: 10_000_000 });
+export const createComparisonBudget = (): Budget => ({ remaining: 10_000_000 });
 
 /**
  * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission. Next come
@@ -62,7 +62,7 @@ function imitatesOtherItem(
   const ownScore = scoreSimilarity(item, previous, budget);
   if (ownScore === EQUAL) return false;
   return others.some((other) => {
-    if (budget.left < 0) return true;
+    if (budget.remaining < 0) return true;
     const otherScore = scoreSimilarity(item, other, budget);
     return otherScore > ownScore && otherScore > scoreSimilarity(previous, other, budget);
   });
@@ -75,7 +75,7 @@ function scoreSimilarity(a: FieldTree, b: FieldTree, budget: Budget): number {
 
 /** Counts the plain fields of `a`, except where `b` has a secret. Returns -1 if `b` lacks any of them. */
 function countShared(a: FieldTree, b: FieldTree | undefined, budget: Budget): number {
-  budget.left -= 1;
+  budget.remaining -= 1;
   if (a === SECRET || b === SECRET) return 0;
   if (typeof a === 'string') return a === b ? 1 : -1;
   let count = 0;

@@ -180,7 +180,7 @@ async function authorizeReferenceTargets(
   const check = ({ name }: PillarReference) => {
     if (!isDenied(name)) return;
     const purpose = `to write the ${secretReference.tag}${secretReference.path.length === 0 ? '' : ` at ${describeFieldPath(secretReference.path)}`}`;
-    throw revealForbiddenError(`for ${describeFieldPath([], name)} in every scope, ${purpose}`);
+    throw createRevealForbiddenError(`for ${describeFieldPath([], name)} in every scope, ${purpose}`);
   };
   const targets = listMarkerReferences(secretReference.marker);
   targets.forEach(check);
@@ -219,22 +219,22 @@ function authorizeRecipe(principal: Principal, { path, marker }: FoundMarker): v
   if (hasPermissionEverywhere(principal, 'secret:reveal')) return;
   const { type, every } = getRecipe(marker);
   if (type === 'certificate')
-    throw revealForbiddenError(
+    throw createRevealForbiddenError(
       `for the whole estate, to write the certificate at ${describeFieldPath(path)}`,
     );
   // Frequent rotation is costly: each one adds a version, an event and a hook run for every minion.
   if (parseDurationMs(String(every)) < HOUR_MS)
-    throw revealForbiddenError(
+    throw createRevealForbiddenError(
       `for the whole estate, to rotate ${describeFieldPath(path)} more often than once an hour`,
     );
 }
 
 async function requireReveal(principal: Principal, pillar: PillarDraft, purpose: string): Promise<void> {
   if (await findDenial(() => requirePermissionOn(principal, 'secret:reveal', pillar)))
-    throw revealForbiddenError(`for this pillar, ${purpose}`);
+    throw createRevealForbiddenError(`for this pillar, ${purpose}`);
 }
 
-function revealForbiddenError(detail: string): ColonnadeError {
+function createRevealForbiddenError(detail: string): ColonnadeError {
   return new ColonnadeError('forbidden', `this needs the permission secret:reveal ${detail}`, {
     reason: 'needs_right',
     details: { permission: 'secret:reveal', place: 'secret' },

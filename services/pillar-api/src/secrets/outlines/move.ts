@@ -13,7 +13,7 @@ import type { Principal } from '../../auth/authenticate.ts';
 import { requirePermission } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { resealPillar } from '../seal.ts';
-import { checkStoredSize } from './plan.ts';
+import { checkStoredOutlineSize } from './plan.ts';
 
 /** Secret fields to take from a stored value. */
 export type SecretFieldSource = { value: Value; ids: readonly string[] };
@@ -87,6 +87,6 @@ export async function moveSecrets(
     call,
   );
   const value = joinOutline(enc ?? draft, outline);
-  checkStoredSize(value);
+  checkStoredOutlineSize(value);
   return value;
 }

@@ -113,7 +113,7 @@ const TAG_BYTES = 16;
  * The escaped outline and the secret plaintext together must fit the size limit for a value.
  * @throws ColonnadeError `value_invalid`
  */
-export function checkStoredSize(stored: Value): void {
+export function checkStoredOutlineSize(stored: Value): void {
   const { $enc, $outline = null } = stored as { $enc: { ct_b64: string }; $outline?: string };
   const bytes =
     Buffer.byteLength(stringifyOrdered($outline)) + Buffer.byteLength($enc.ct_b64, 'base64') - TAG_BYTES;

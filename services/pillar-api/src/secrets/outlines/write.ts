@@ -22,7 +22,7 @@ import { requirePermissionOn } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { checkPlainValue } from '../pillar-value.ts';
 import { fillGeneratedValues, resolveRecipeForScope } from './generated-state.ts';
-import { checkStoredSize, type OutlinePlan, planOutline } from './plan.ts';
+import { checkStoredOutlineSize, type OutlinePlan, planOutline } from './plan.ts';
 
 type StoredValue = { value: Value; isSecret: boolean };
 
@@ -61,7 +61,7 @@ export async function prepareOutline(
   await requireAuthorities(kms, plan.authorities, call);
   const { enc, outline } = await sealFields(kms, context, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
-  checkStoredSize(value);
+  checkStoredOutlineSize(value);
   return { value, isSecret: true, purgesHistory: wasStoredAsPlain(plan.set, stored) };
 }
 

@@ -10,7 +10,7 @@ export function isEncryptionKey({ name }: Pick<KmsKey, 'name'>): boolean {
 }
 
 /** @throws ColonnadeError `not_found` */
-export function findKey(keys: readonly KmsKey[], name: string): KmsKey {
+export function requireKmsKey(keys: readonly KmsKey[], name: string): KmsKey {
   const key = keys.find((candidate) => candidate.name === name);
   if (key !== undefined) return key;
   throw new ColonnadeError(

@@ -29,12 +29,15 @@ export async function rewrapRows(
 ): Promise<{ swapped: number; failed: readonly RewrapFailure[] }> {
   const failed: RewrapFailure[] = [];
   const validRows = rows.flatMap((row) => {
-    const wrapping = parseWrappedDek(row.value);
-    if (wrapping === undefined) failed.push({ pid: row.pid, code: 'value_invalid' });
-    return wrapping === undefined ? [] : [{ row, wrapping }];
+    const wrappedDek = parseWrappedDek(row.value);
+    if (wrappedDek === undefined) failed.push({ pid: row.pid, code: 'value_invalid' });
+    return wrappedDek === undefined ? [] : [{ row, wrapping: wrappedDek }];
   });
   if (validRows.length === 0) return { swapped: 0, failed };
-  const requestItems = validRows.map(({ row, wrapping }) => ({ ...wrapping, context: toWireContext(row) }));
+  const requestItems = validRows.map(({ row, wrapping: wrappedDek }) => ({
+    ...wrappedDek,
+    context: toWireContext(row),
+  }));
   const { items } = await kms.rewrap({ items: requestItems }, call);
   assertItemCount(items, validRows);
   const rewrapped = validRows.flatMap(({ row }, i) => {
@@ -97,8 +100,8 @@ function parseWrappedDek(value: Value): WrappedDek | undefined {
   return { kid, dek_wrap_nonce_b64, dek_wrapped_b64 };
 }
 
-function withWrappedDek(value: Value, wrapping: WrappedDek): Value {
-  const enc = Object.assign(Object.create(null), getFields(getFields(value)[ENC_MARKER]), wrapping);
+function withWrappedDek(value: Value, wrappedDek: WrappedDek): Value {
+  const enc = Object.assign(Object.create(null), getFields(getFields(value)[ENC_MARKER]), wrappedDek);
   return Object.assign(Object.create(null), getFields(value), { [ENC_MARKER]: enc });
 }
 

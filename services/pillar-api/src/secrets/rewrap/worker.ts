@@ -6,7 +6,6 @@ import type { Kms } from '../../kms/kms.ts';
 import type { Telemetry } from '../../telemetry.ts';
 import {
   countValuesToRewrap,
-  findKey,
   findPendingVersion,
   getActiveKid,
   isEncryptionKey,
@@ -14,6 +13,7 @@ import {
   type KmsKey,
   listBarredKids,
   listKidsToRewrap,
+  requireKmsKey,
 } from './plan.ts';
 import { rewrapAll } from './run.ts';
 
@@ -82,7 +82,7 @@ export function createRewrapWorker(settings: RewrapSettings, deps: Deps): Rewrap
   let dueKey: KmsKey | undefined;
 
   const status = async (name: string, call: CallContext): Promise<RewrapStatus> => {
-    const key = findKey(await deps.kms.listKeys(call), name);
+    const key = requireKmsKey(await deps.kms.listKeys(call), name);
     if (!isEncryptionKey(key))
       throw new ColonnadeError(
         'not_found',
