@@ -7,7 +7,7 @@ import { createEstateWriter } from '../support/stack.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE, waitUntilLoaded } from './browser.ts';
 import { addUser, fillShopEstate, holdBackValue, MASTER, SHOP_SCREEN, writeHook } from './estate.ts';
 import { createScenes } from './scenes.ts';
-import { startTestSystem } from './system-estate.ts';
+import { startTestSystem } from './test-system.ts';
 
 const LAPTOP = { width: 1366, height: 768 };
 const HIDDEN_HEIGHT_SCRIPT =

@@ -11,7 +11,7 @@ import {
 } from './browser.ts';
 import { addUser } from './estate.ts';
 import { createKeyboard } from './keyboard.ts';
-import { startTestSystem, type TestSystem } from './system-estate.ts';
+import { startTestSystem, type TestSystem } from './test-system.ts';
 
 const MARKUP = '<b>first</b>';
 

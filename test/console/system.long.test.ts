@@ -16,7 +16,7 @@ import {
 } from './browser.ts';
 import { addUser, GATE_HOOK, MASTER, writeHook } from './estate.ts';
 import { createKeyboard } from './keyboard.ts';
-import { startTestSystem, type TestSystem } from './system-estate.ts';
+import { startTestSystem, type TestSystem } from './test-system.ts';
 
 const nodesSkipReason = (await skipWithoutKube()) || skipWithoutNodes();
 

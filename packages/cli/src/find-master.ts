@@ -4,7 +4,7 @@ import type { CommandInput } from './command.ts';
 import { refusalError, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
-import { fetchResourceNames } from './terminal/names.ts';
+import { fetchResourceNames } from './terminal/resource-names.ts';
 
 export type MinionRef = { master: string; minion_id: string };
 

@@ -8,8 +8,8 @@ import { printEmergencies, printProposalCreated } from './review.ts';
 import type { Session } from './session.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
 import { getConfirmationFormatter } from './terminal/confirmations.ts';
-import { fetchResourceNames, getResourceKind } from './terminal/names.ts';
 import { getNextStepSuggester } from './terminal/next-steps.ts';
+import { fetchResourceNames, getResourceKind } from './terminal/resource-names.ts';
 
 const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 

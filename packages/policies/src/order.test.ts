@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromPlain, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { parsePolicyDefinition } from './definitions.ts';
+import { explainPolicies } from './explain.ts';
 import { foldPolicies } from './fold.ts';
-import { explainPolicies } from './view.ts';
 
 type Pillars = Record<string, unknown>;
 const technique = (instances: string, overrides = {}) => ({

@@ -1,6 +1,6 @@
 import { after, before, describe, test } from 'node:test';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { type FlowSink, startEventFlow, startFlowSink } from './flow.ts';
+import { type FlowSink, startEventFlow, startFlowSink } from './event-flow.ts';
 
 const KILLS = getCaseCount(20, 3);
 

@@ -6,7 +6,7 @@ import { type AuditLogQuery, createEventMatcher, findEvents, type SkippedLines }
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { cacheLatestTimes } from '../src/file/prune.ts';
-import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './search-log.ts';
+import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './searchable-log.ts';
 
 const buildReads = (count: number) => Array<EventKind>(count).fill('read');
 

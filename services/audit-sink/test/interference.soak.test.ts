@@ -11,7 +11,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { createFileBackend } from '../src/backends/file.ts';
 import { auditSinkJobs } from '../src/jobs.ts';
 import { createTelemetry } from '../src/telemetry.ts';
-import { type FlowSink, startEventFlow, startFlowSink } from './flow.ts';
+import { type FlowSink, startEventFlow, startFlowSink } from './event-flow.ts';
 import { prepareSink, publishMany, readIds } from './support.ts';
 
 describe('while records flow', () => {

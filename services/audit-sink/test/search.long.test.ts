@@ -20,7 +20,7 @@ import {
   openSearchableLog,
   type SearchableLog,
   seqToTimestamp,
-} from './search-log.ts';
+} from './searchable-log.ts';
 import { prepareSink, publishMany } from './support.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;

@@ -4,7 +4,7 @@ import { formatAuditCursor } from '@colonnade/contracts';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { type SearchRequest, searchLog } from '../src/search.ts';
-import { type EventKind, openSearchableLog, type SearchableLog } from './search-log.ts';
+import { type EventKind, openSearchableLog, type SearchableLog } from './searchable-log.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;
 

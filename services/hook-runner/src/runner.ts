@@ -10,7 +10,7 @@ import { wantsEvent } from './run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
 import { type RunResult, runHooks } from './run/run-hooks.ts';
-import type { HookDispatcher } from './standbys/dispatch.ts';
+import type { HookDispatcher } from './standbys/dispatcher.ts';
 import type { RunRecord, RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 

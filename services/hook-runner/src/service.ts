@@ -27,7 +27,7 @@ import { retryRoute } from './retry-events.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { createRunHandler } from './run-handler.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
-import { openDispatcher } from './standbys/dispatch.ts';
+import { openDispatcher } from './standbys/dispatcher.ts';
 import { openStandbyWorker } from './standbys/standby-worker.ts';
 import { createTelemetry } from './telemetry.ts';
 import { acceptedPolicyRoutes } from './views/accepted.ts';

@@ -12,7 +12,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
 import { createFileErrorHandler, refusalError } from '../errors.ts';
-import { formatNameList } from './failures.ts';
+import { formatNameList } from './merge-failures.ts';
 import { createSlsFormatter, type RenderedMinion, TOP_FILE_CONTENT, toSlsName } from './sls.ts';
 
 type Options = {

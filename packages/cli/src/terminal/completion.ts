@@ -3,7 +3,7 @@ import { EXIT, usageError } from '../errors.ts';
 import { readProfiles } from '../host/profiles.ts';
 import { createSession } from '../session.ts';
 import { GLOBAL_OPTIONS } from './command-line.ts';
-import { fetchResourceNames, getResourceKind } from './names.ts';
+import { fetchResourceNames, getResourceKind } from './resource-names.ts';
 
 /**
  * Shell scripts that get their candidates from `colonnade __complete`, which prints one per line, followed by a tab and

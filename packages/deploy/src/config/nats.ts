@@ -15,7 +15,7 @@ import {
   listHosts,
 } from '../installation.ts';
 import { getConfigDir, type NatsPart } from '../parts.ts';
-import { renderPathExport } from '../shipped/path-line.ts';
+import { renderPathExport } from '../shipped/path-export.ts';
 import type { FileMap } from '../text.ts';
 
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */

@@ -12,7 +12,7 @@ import {
   usesSqlite,
 } from '../installation.ts';
 import { DEFAULT_PORTS, getConfigDir, type Service } from '../parts.ts';
-import { renderPathExport } from '../shipped/path-line.ts';
+import { renderPathExport } from '../shipped/path-export.ts';
 import { type FileMap, shellQuote } from '../text.ts';
 import { EXTERNAL_MONGODB_CA_FILE, getExternalUsername } from './external-mongodb.ts';
 import { buildMongodbUrl, DATABASE_NAME } from './mongodb.ts';

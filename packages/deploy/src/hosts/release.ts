@@ -8,7 +8,7 @@ import { hashAndVerify } from '../checksums.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { listRuntimeFiles, packRelease } from '../release-files.ts';
-import { renderPathExport } from '../shipped/path-line.ts';
+import { renderPathExport } from '../shipped/path-export.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { runOnHost } from './shell.ts';
 

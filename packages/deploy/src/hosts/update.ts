@@ -3,7 +3,7 @@ import { getInstanceName, type Installation, type Instance } from '../installati
 import { getConfigDir, isNats } from '../parts.ts';
 import { reloadCertificate } from '../servers/certificate.ts';
 import { demoteRedis } from '../servers/redis.ts';
-import { renderPathExport } from '../shipped/path-line.ts';
+import { renderPathExport } from '../shipped/path-export.ts';
 import {
   buildRecordStartScript,
   type DesiredState,

@@ -7,8 +7,8 @@ import type { HookRunnerConfig } from '../config.ts';
 import { readLease } from '../leadership/lease.ts';
 import { type Hook, listHooks } from '../run/list-hooks.ts';
 import { type AssignedHook, type AssignedHookDeps, acceptHook, SHARED_EVENT } from './assigned-hook.ts';
-import { createHookDigestReader, type HookDigestReader } from './digests.ts';
 import { followTerm } from './follow-term.ts';
+import { createHookDigestReader, type HookDigestReader } from './hook-digests.ts';
 import { type Mailbox, openMailbox, type RunnerMessage } from './messages.ts';
 
 /** Disposing of it waits for the running hooks. */

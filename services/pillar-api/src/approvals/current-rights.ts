@@ -12,7 +12,7 @@ import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { isFromIssuer, isSameIdentity, listPersonNames } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
 import { type Access, findDenial, requirePermissionOn } from '../auth/rights.ts';
-import { authorizeApplier } from '../git/rights.ts';
+import { authorizeApplier } from '../git/repository-permissions.ts';
 import { authorizeProposal } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import { getPersonName, isApprover, type Person } from './people.ts';

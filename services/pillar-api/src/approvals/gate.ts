@@ -17,7 +17,7 @@ import { resolvePerson } from '../auth/person.ts';
 import { annotateAudit, recordAuditResult } from '../estate/audit-annotations.ts';
 import { catchHeldError, waitForTrialWrite } from '../estate/held-writes.ts';
 import { type ApprovalGate, NoEmergency, Waiting, type WriteAttempt } from '../estate/pipeline-types.ts';
-import { isTrustedToApply } from '../git/rights.ts';
+import { isTrustedToApply } from '../git/repository-permissions.ts';
 import { describeChanges } from './describe.ts';
 import { createProposal, type DraftDeps, draftProposal } from './draft.ts';
 import { describeHeldWrite } from './held-message.ts';

@@ -1,6 +1,6 @@
 import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
-import { formatShellCommand } from '../estate/command-line.ts';
 import { filterByKind, type WriteAttempt } from '../estate/pipeline-types.ts';
+import { formatShellCommand } from '../estate/shell-command.ts';
 import { getKnownName, type Person } from './people.ts';
 
 /**

@@ -12,8 +12,8 @@ import {
   listMarkers,
   listSealedFields,
 } from '@colonnade/value/outline';
-import { formatShellCommand } from '../estate/command-line.ts';
 import { iterateRows } from '../estate/estate.ts';
+import { formatShellCommand } from '../estate/shell-command.ts';
 
 export type ExposureReason = ExposedSecret['why'][number];
 

@@ -1,7 +1,7 @@
 import { createTotalsRoute } from '../estate/totals.ts';
 import { createGenerateRoute } from '../generated-values/generate-route.ts';
 import { createIdempotency } from '../http/idempotency.ts';
-import { createListAffectedRoute } from '../minions/list-touched.ts';
+import { createListAffectedRoute } from '../minions/list-affected.ts';
 import { createRegisterMinionRoute } from '../minions/register-minion.ts';
 import { createMinionReportRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';

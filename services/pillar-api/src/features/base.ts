@@ -13,7 +13,7 @@ import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/wa
 import { loadOidcVerifier } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
-import { createEstateDateStore } from '../estate/date-memory.ts';
+import { createEstateDateStore } from '../estate/date-store.ts';
 import { watchWrites } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';

@@ -9,7 +9,7 @@ import { toRecordChange } from '../bulk/planned-record.ts';
 import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
-import { canJobsApply, toEditorPrincipal, withPermissions } from './rights.ts';
+import { canJobsApply, toEditorPrincipal, withPermissions } from './repository-permissions.ts';
 import { describeSecretLocation } from './secret-origins.ts';
 
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];

@@ -19,7 +19,7 @@ import { getEntryPointRules, getVerdicts, isCheckEnforced } from './entry-points
 import { combineEvents, deriveEvents } from './events.ts';
 import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';
-import { completeDeletions } from './pillars.ts';
+import { completeDeletions } from './pillar-deletions.ts';
 import { compareRecords } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
 

@@ -3,8 +3,13 @@ import type { Estate } from '../estate/estate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
+import {
+  findPendingVersion,
+  isEncryptionKey,
+  type KmsKey,
+  requireKmsKey,
+} from '../secrets/rewrap/key-versions.ts';
 import { setMinKeyVersion } from '../secrets/rewrap/min-key-version.ts';
-import { findPendingVersion, isEncryptionKey, type KmsKey, requireKmsKey } from '../secrets/rewrap/plan.ts';
 import type { RouteDeps } from './deps.ts';
 import { toKeyVersionView, toRewrapView } from './views.ts';
 

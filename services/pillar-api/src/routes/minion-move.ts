@@ -16,7 +16,7 @@ import { isGenerated, wouldChangeCertificateNames } from '../generated-values/sl
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { MinionKey } from '../minions/reach.ts';
-import { toPillarDeletion } from '../pipeline/pillars.ts';
+import { toPillarDeletion } from '../pipeline/pillar-deletions.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import { resealAll } from '../secrets/seal.ts';
 import type { RouteDeps } from './deps.ts';

@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import { requireUpgraded } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
-import { requireRepositoryRead } from '../git/rights.ts';
+import { requireRepositoryRead } from '../git/repository-permissions.ts';
 import { buildEtag } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';

@@ -1,7 +1,7 @@
 import { implement, type Route } from '../http/route.ts';
 import { readCredentials } from '../identity/credentials.ts';
-import { findNewestEvents } from '../service-events/newest.ts';
-import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
+import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
+import { findNewestEvents } from '../service-events/newest-events.ts';
 import { listRefusedEvents } from '../service-events/refused-events.ts';
 import type { RouteDeps } from './deps.ts';
 import { toCredentialView } from './masters.ts';

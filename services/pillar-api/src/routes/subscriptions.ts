@@ -2,7 +2,7 @@ import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
-import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
+import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { type Subscriber, toSubscriber } from '../subscriptions/subscriber.ts';
 import { buildSubscriptionView } from '../subscriptions/view.ts';
 import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';

@@ -4,7 +4,7 @@ import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
 import { findNewViolations, type ValidationCases } from './new-violations.ts';
 import type { PatternBuffer } from './pattern-watch.ts';
 import type { SchemaJob, SchemaReply, SchemaResult } from './schema-thread.ts';
-import { rejectIfUnreliable } from './unreliable.ts';
+import { rejectIfUnreliable } from './unreliable-schemas.ts';
 import { compileSchema, type SchemaValidator } from './validator.ts';
 import { applyDefaults } from './with-defaults.ts';
 

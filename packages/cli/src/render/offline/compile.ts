@@ -13,7 +13,7 @@ import { mergeMinion } from '../merge-minion.ts';
 import type { FileEstate, FilePillar } from './estate.ts';
 import type { FleetMinion } from './fleet.ts';
 import { buildInventory } from './grains.ts';
-import { type StoredPillar, toStoredPillar } from './stored-form.ts';
+import { type StoredPillar, toStoredPillar } from './stored-pillar.ts';
 import type { TestValueLookup } from './test-values.ts';
 import { fakeWholeSecret } from './whole-secret.ts';
 

@@ -3,7 +3,7 @@ import { BASE_ENV, matchesRule } from '@colonnade/merge';
 import { compareCodePoints, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import { refusalError } from '../../errors.ts';
-import { formatNameList, formatSuggestion } from '../failures.ts';
+import { formatNameList, formatSuggestion } from '../merge-failures.ts';
 import type { FileEstate } from './estate.ts';
 import type { GrainsByMinion } from './grains.ts';
 

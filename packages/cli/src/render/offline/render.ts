@@ -5,7 +5,12 @@ import { fromPlain } from '@colonnade/value';
 import { EXIT, refusalError } from '../../errors.ts';
 import type { Session } from '../../session.ts';
 import { createProgress } from '../../terminal/output.ts';
-import { describeMergeFailures, formatNameList, MAX_PROBLEMS_SHOWN, type MergeFailure } from '../failures.ts';
+import {
+  describeMergeFailures,
+  formatNameList,
+  MAX_PROBLEMS_SHOWN,
+  type MergeFailure,
+} from '../merge-failures.ts';
 import type { RenderedMinion } from '../sls.ts';
 import { writePillarTree } from '../tree.ts';
 import { createPillarCompiler, type PillarCompiler } from './compile.ts';

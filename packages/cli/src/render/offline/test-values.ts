@@ -26,7 +26,7 @@ import {
 } from '@colonnade/value/outline';
 import { refusalError } from '../../errors.ts';
 import { readTaggedDocument, readTextFile } from '../../terminal/input.ts';
-import { formatNameList, formatSuggestion } from '../failures.ts';
+import { formatNameList, formatSuggestion } from '../merge-failures.ts';
 import type { FilePillar } from './estate.ts';
 
 /** Looks up the value from --secrets for a path in a pillar, as an outline. */

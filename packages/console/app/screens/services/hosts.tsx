@@ -1,9 +1,9 @@
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { Panel } from '../../components/sheet.tsx';
 import { Await } from '../../components/states.tsx';
+import { Panel } from '../../components/table.tsx';
 import { formatAgo } from '../../lib/format.ts';
-import { StatusBadge } from '../system/state.tsx';
+import { StatusBadge } from '../system/status-badge.tsx';
 import type { Status } from '../system/tone.ts';
 import { LIST_POLL_INTERVAL_MS } from './services.tsx';
 

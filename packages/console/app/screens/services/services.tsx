@@ -1,6 +1,6 @@
 import { useLoad } from '../../api/load.ts';
-import { TableCard } from '../../components/sheet.tsx';
 import { Await } from '../../components/states.tsx';
+import { TableCard } from '../../components/table.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkToView } from '../system/views.ts';
 import {

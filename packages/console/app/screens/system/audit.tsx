@@ -2,10 +2,10 @@ import type { HealthReport } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
-import { TableCard } from '../../components/sheet.tsx';
+import { TableCard } from '../../components/table.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
-import { StatusBadge } from './state.tsx';
+import { StatusBadge } from './status-badge.tsx';
 
 const RECORDS_CHECKED = '200';
 const BACKEND_LABELS: Record<string, string> = {

@@ -1,10 +1,10 @@
 import type { HealthReport, TlsReport } from '@colonnade/contracts';
 import { Details } from '../../components/modal.tsx';
-import { Table } from '../../components/sheet.tsx';
+import { Table } from '../../components/table.tsx';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
 import { findPart } from './parts.ts';
 import { describeNode, describeRotation } from './rotation-state.ts';
-import { StatusBadge } from './state.tsx';
+import { StatusBadge } from './status-badge.tsx';
 
 /** Each IngressTLS, with its Secrets and the progress of its nodes. */
 export function Certificates({ report }: { report: HealthReport }) {

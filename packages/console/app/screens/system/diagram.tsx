@@ -3,7 +3,7 @@ import { useMemo, useRef } from 'preact/hooks';
 import { formatAgo, formatCount, formatNumber } from '../../lib/format.ts';
 import { findPart, PARTS } from './parts.ts';
 import { listUnfinishedRotations } from './rotation-state.ts';
-import { PartState } from './state.tsx';
+import { PartState } from './status-badge.tsx';
 import { addSample, computeCounterGrowth } from './traffic.ts';
 import { linkToView } from './views.ts';
 

@@ -4,7 +4,7 @@ import { formatAgo, formatCount } from '../../lib/format.ts';
 import { buildViewRemedy, listFindings } from '../health/findings.ts';
 import { Problems, RemedyLink } from '../health/problems.tsx';
 import { findPart, PARTS } from './parts.ts';
-import { PartState } from './state.tsx';
+import { PartState } from './status-badge.tsx';
 import { linkToView, type ViewId } from './views.ts';
 
 /** The states and problems of the parts whose boxes lead to this view. */

@@ -2,11 +2,11 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { TableCard } from '../../components/sheet.tsx';
 import { Await } from '../../components/states.tsx';
+import { TableCard } from '../../components/table.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
-import { StatusBadge } from './state.tsx';
+import { StatusBadge } from './status-badge.tsx';
 
 type Props = { report: HealthReport };
 

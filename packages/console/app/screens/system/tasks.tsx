@@ -2,11 +2,11 @@ import { formatName } from '@colonnade/value/json';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, useLoad } from '../../api/load.ts';
 import { Chip, Time } from '../../components/controls.tsx';
-import { TableCard } from '../../components/sheet.tsx';
 import { Await } from '../../components/states.tsx';
+import { TableCard } from '../../components/table.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
-import { StatusBadge } from './state.tsx';
+import { StatusBadge } from './status-badge.tsx';
 import type { Status } from './tone.ts';
 import { linkToView } from './views.ts';
 

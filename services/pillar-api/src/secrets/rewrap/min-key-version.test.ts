@@ -4,8 +4,8 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
+import type { KmsKey } from './key-versions.ts';
 import { setMinKeyVersion } from './min-key-version.ts';
-import type { KmsKey } from './plan.ts';
 
 const buildKey = (min_version: number): KmsKey => ({
   name: 'pillars',

@@ -1,7 +1,7 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
-import { type KmsKey, listBarredKids } from './plan.ts';
+import { type KmsKey, listBarredKids } from './key-versions.ts';
 
 /** These errors mean that the KMS changed nothing. */
 const REFUSAL_CODES: ReadonlySet<ErrorCode> = new Set([

@@ -14,7 +14,7 @@ import {
   listBarredKids,
   listKidsToRewrap,
   requireKmsKey,
-} from './plan.ts';
+} from './key-versions.ts';
 import { rewrapAll } from './run.ts';
 
 export type RewrapSettings = {

@@ -4,10 +4,10 @@ import type { HookRunnerConfig } from '../config.ts';
 import type { Hook } from '../run/list-hooks.ts';
 import type { HookSlot } from '../run/run-hooks.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { createHookDigestReader } from './digests.ts';
+import { createHookDigestReader } from './hook-digests.ts';
 import { openMailbox } from './messages.ts';
 import { createRemoteHook, type RemoteHook } from './remote-hook.ts';
-import { createSlotPool, type RunnerSlot, type Standby } from './slots.ts';
+import { createSlotPool, type RunnerSlot, type Standby } from './slot-pool.ts';
 
 export type HookDispatcher = Disposable & {
   /** Returns how many hooks all runners together can run at once. */
