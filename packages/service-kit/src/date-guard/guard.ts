@@ -37,7 +37,7 @@ export async function startDateGuard(
   store: DateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
-  const line = await store.read().catch((err: unknown) => {
+  const line = await storage.read().catch((err: unknown) => {
     if (err instanceof ColonnadeError) throw err;
     logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
   });
@@ -49,7 +49,7 @@ export async function startDateGuard(
       const mark = updateMark();
       const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
       if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_INTERVAL_MS) return;
-      await store.write(formatDateMark(mark));
+      await storage.write(formatDateMark(mark));
       saved = mark;
       if (hasChanged && mark.jump)
         logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
