@@ -7,23 +7,23 @@ const { basename, dirname } = require('node:path');
 const { Script } = require('node:vm');
 
 /** The first Node.js that can parse the bundles. This file must also parse on earlier ones. */
-const LEAST_MAJOR = 24;
+const MIN_NODE_MAJOR = 24;
 
 /**
  * @param {string} file an ASCII function expression without `import()`, whose file name changes with its contents
  * @returns what the bundle exports
  */
 module.exports = function warmStart(file) {
-  if (Number.parseInt(process.versions.node, 10) < LEAST_MAJOR) {
+  if (Number.parseInt(process.versions.node, 10) < MIN_NODE_MAJOR) {
     console.error(
-      `${basename(file).split('.')[0]} needs Node.js ${LEAST_MAJOR} or later, but this is ${process.versions.node}. Install a newer one, or use the one that "colonnade start" puts in ~/.cache/colonnade.`,
+      `${basename(file).split('.')[0]} needs Node.js ${MIN_NODE_MAJOR} or later, but this is ${process.versions.node}. Install a newer one, or use the one that "colonnade start" puts in ~/.cache/colonnade.`,
     );
     process.exit(1);
   }
   const cache = `${file}.compiled`;
   const cachedData = attempt(() => readFileSync(cache));
   const script = new Script(readFileSync(file, 'latin1'), { filename: file, cachedData });
-  const keep = () => {
+  const saveCache = () => {
     accessSync(dirname(file), constants.W_OK);
     const draft = `${file}.${process.pid}.compiled`;
     writeFileSync(draft, script.createCachedData(), { mode: 0o644 });
@@ -31,16 +31,16 @@ module.exports = function warmStart(file) {
   };
   // Another version of Node.js rejects the cache.
   if (cachedData === undefined || script.cachedDataRejected)
-    process.once('exit', (code) => code === 0 && attempt(keep));
+    process.once('exit', (code) => code === 0 && attempt(saveCache));
   const bundle = { exports: {} };
   script.runInThisContext()(bundle.exports, createRequire(file), bundle, file, dirname(file));
   return bundle.exports;
 };
 
-/** Ignores errors, because the cache only affects speed. @template T @param {() => T} act */
-function attempt(act) {
+/** Ignores errors, because the cache only affects speed. @template T @param {() => T} action */
+function attempt(action) {
   try {
-    return act();
+    return action();
   } catch {
     return undefined;
   }

@@ -18,9 +18,9 @@ performance.now = () => monotonic() + passedMs - passedAtStartMs;
 // Timers follow the kernel's clock, so the pauses of jobs are ended here. Their callback is named `end`.
 const pauses = new Map();
 globalThis.setTimeout = new Proxy(setTimeout, {
-  apply(real, self, given) {
-    const timer = Reflect.apply(real, self, given);
-    const [end, ms] = given;
+  apply(real, self, args) {
+    const timer = Reflect.apply(real, self, args);
+    const [end, ms] = args;
     if (ms >= 2000 && /^end\d*$/u.test(end.name)) pauses.set(timer, { end, atMs: performance.now() + ms });
     return timer;
   },
@@ -35,15 +35,15 @@ function endDuePauses() {
 const { now } = Date;
 Date.now = () => now() + aheadMs;
 globalThis.Date = new Proxy(Date, {
-  construct: (real, given, target) => Reflect.construct(real, given.length > 0 ? given : [Date.now()], target),
+  construct: (real, args, target) => Reflect.construct(real, args.length > 0 ? args : [Date.now()], target),
 });
 
 // Clients learn the real addresses of a cluster's members, so a setting cannot send them through a link.
 const ports = JSON.parse(detours);
 const { connect } = Socket.prototype;
-Socket.prototype.connect = function (...given) {
-  const normalized = Array.isArray(given[0]) ? given[0] : given;
+Socket.prototype.connect = function (...args) {
+  const normalized = Array.isArray(args[0]) ? args[0] : args;
   const [to] = normalized;
   normalized[0] = typeof to === 'object' ? { ...to, port: ports[to.port] ?? to.port } : (ports[to] ?? to);
-  return Reflect.apply(connect, this, given);
+  return Reflect.apply(connect, this, args);
 };

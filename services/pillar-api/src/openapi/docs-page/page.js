@@ -2,76 +2,76 @@
 // Renders /openapi.json. Strings are never inserted as HTML, and nothing is loaded from other origins.
 
 /** @param {string} name @param {...(Node | string)} children */
-function element(name, ...children) {
-  const made = document.createElement(name);
-  made.append(...children);
-  return made;
+function createElement(name, ...children) {
+  const element = document.createElement(name);
+  element.append(...children);
+  return element;
 }
 
 /** Renders a string in which backticks mark code. */
-function prose(text = '') {
-  return text.split('`').map((part, at) => (at % 2 === 1 ? element('code', part) : part));
+function renderProse(text = '') {
+  return text.split('`').map((part, index) => (index % 2 === 1 ? createElement('code', part) : part));
 }
 
-function link(id, text) {
-  return Object.assign(element('a', text), { href: `#${id}` });
+function renderLink(id, text) {
+  return Object.assign(createElement('a', text), { href: `#${id}` });
 }
 
-function table(title, rows) {
+function renderTable(title, rows) {
   if (rows.length === 0) return [];
-  const lines = rows.map((cells) => element('tr', ...cells.map((cell) => element('td', ...prose(cell)))));
-  return [element('h3', title), element('table', ...lines)];
+  const lines = rows.map((cells) => createElement('tr', ...cells.map((cell) => createElement('td', ...renderProse(cell)))));
+  return [createElement('h3', title), createElement('table', ...lines)];
 }
 
-function typeOf(schema) {
-  const choices = schema.enum?.map((one) => `\`${one}\``) ?? (schema.anyOf ?? schema.oneOf)?.map(typeOf);
+function describeType(schema) {
+  const choices = schema.enum?.map((choice) => `\`${choice}\``) ?? (schema.anyOf ?? schema.oneOf)?.map(describeType);
   if (choices !== undefined) return [...new Set(choices)].join(', ');
-  return schema.type === 'array' ? `list of ${typeOf(schema.items ?? {})}` : String(schema.type ?? 'any');
+  return schema.type === 'array' ? `list of ${describeType(schema.items ?? {})}` : String(schema.type ?? 'any');
 }
 
 /** Builds a sample value for a schema, reusing the names and IDs from the example request. */
-function sample(schema = {}, known = {}) {
+function buildSample(schema = {}, example = {}) {
   const [first] = schema.anyOf ?? schema.oneOf ?? [];
-  if (first !== undefined) return sample(first, known);
-  if (schema.type === 'array') return [sample(schema.items)];
+  if (first !== undefined) return buildSample(first, example);
+  if (schema.type === 'array') return [buildSample(schema.items)];
   if (schema.type === 'object') {
     const fields = Object.entries(schema.properties ?? {});
-    return Object.fromEntries(fields.map(([name, one]) => [name, sampleField(name, one, known)]));
+    return Object.fromEntries(fields.map(([name, property]) => [name, buildSampleField(name, property, example)]));
   }
   return schema.const ?? schema.enum?.[0] ?? { integer: 1, number: 1.5, boolean: false }[schema.type] ?? '…';
 }
 
 /** Never reuses the request's `value`, because responses mask secrets. */
-function sampleField(name, schema, known) {
+function buildSampleField(name, schema, example) {
   if (name === 'next_cursor') return null;
   if (name.endsWith('_at') || schema.format === 'date-time') return '2026-01-31T12:00:00.000Z';
-  const isRepeated = name !== 'value' && typeof known[name] === schema.type;
-  return isRepeated ? known[name] : sample(schema);
+  const isRepeated = name !== 'value' && typeof example[name] === schema.type;
+  return isRepeated ? example[name] : buildSample(schema);
 }
 
-function fields({ parameters = [], requestBody }) {
+function listInputRows({ parameters = [], requestBody }) {
   const { properties = {}, required = [] } = requestBody?.content['application/json']?.schema ?? {};
   const inBody = Object.entries(properties).map(([name, schema]) => {
     return { name, in: 'body', required: required.includes(name), schema, description: schema.description };
   });
-  return [...parameters, ...inBody].map((one) => {
-    return [`\`${one.name}\``, `${one.in}${one.required ? ', required' : ''}`, typeOf(one.schema), one.description];
+  return [...parameters, ...inBody].map((field) => {
+    return [`\`${field.name}\``, `${field.in}${field.required ? ', required' : ''}`, describeType(field.schema), field.description];
   });
 }
 
-function answerText([type, media], known) {
-  if (type === 'application/json') return JSON.stringify(sample(media.schema, known), undefined, 2);
+function formatSampleResponse([type, media], example) {
+  if (type === 'application/json') return JSON.stringify(buildSample(media.schema, example), undefined, 2);
   const events = media['x-oai-itemSchema']?.oneOf.map(({ properties: { event, data } }) => {
-    return `event: ${event.const}\ndata: ${JSON.stringify(sample(data.contentSchema))}`;
+    return `event: ${event.const}\ndata: ${JSON.stringify(buildSample(data.contentSchema))}`;
   });
   return events?.join('\n\n') ?? type;
 }
 
-function errors({ parameters = [], requestBody }) {
+function listErrorRows({ parameters = [], requestBody }) {
   const hasEtag = parameters.some(({ name }) => name === 'If-Match');
   return [
     ['401, 403', 'The token is not valid, or lacks the permission.'],
-    parameters.some((one) => one.in === 'path') && ['404', 'There is no such record.'],
+    parameters.some((parameter) => parameter.in === 'path') && ['404', 'There is no such record.'],
     hasEtag && ['412, 428', 'The record has changed since it was read, or `If-Match` is missing.'],
     requestBody && ['409', 'The request conflicts with what is stored.'],
     (requestBody || parameters.length > 0) && ['400, 422', 'The input is refused. `field` says where.'],
@@ -79,11 +79,11 @@ function errors({ parameters = [], requestBody }) {
   ].filter(Boolean);
 }
 
-function quoted(text) {
+function shellQuote(text) {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-function curl(method, path, { parameters: list = [], requestBody }) {
+function buildCurlCommand(method, path, { parameters: list = [], requestBody }) {
   let url = path;
   const query = new URLSearchParams();
   const lines = [`curl -X ${method.toUpperCase()} -H "Authorization: Bearer $TOKEN"`];
@@ -99,71 +99,71 @@ function curl(method, path, { parameters: list = [], requestBody }) {
   }
   const body = requestBody?.content['application/json']?.example;
   if (body !== undefined) {
-    lines.push(`-H 'Content-Type: application/json' -d ${quoted(JSON.stringify(body))}`);
+    lines.push(`-H 'Content-Type: application/json' -d ${shellQuote(JSON.stringify(body))}`);
   }
   const search = query.size === 0 ? '' : `?${query}`;
   lines.push(`"$URL${url}${search}"`);
   return lines.join(' \\\n  ');
 }
 
-function operation(method, path, it) {
-  const known = it.requestBody?.content['application/json']?.example;
-  const answers = Object.entries(it.responses)
+function renderOperation(method, path, operation) {
+  const example = operation.requestBody?.content['application/json']?.example;
+  const responses = Object.entries(operation.responses)
     .filter(([status]) => status !== 'default')
     .flatMap(([status, { content = {} }]) => [
-      element('h3', `Answer ${status}, with made-up values`),
-      ...Object.entries(content).map((one) => element('pre', answerText(one, known))),
+      createElement('h3', `Answer ${status}, with made-up values`),
+      ...Object.entries(content).map((entry) => createElement('pre', formatSampleResponse(entry, example))),
     ]);
-  const verb = Object.assign(element('code', `${method.toUpperCase()} `), { className: method });
-  const made = element(
+  const verb = Object.assign(createElement('code', `${method.toUpperCase()} `), { className: method });
+  const element = createElement(
     'details',
-    element('summary', verb, element('code', path), element('span', ...prose(it.summary))),
-    element('p', ...prose(it.description), ' ', link(it.operationId, 'Link to this operation')),
-    ...table('Input', fields(it)),
-    element('h3', 'Example'),
-    element('pre', curl(method, path, it)),
-    ...answers,
-    ...table('Common errors', errors(it)),
+    createElement('summary', verb, createElement('code', path), createElement('span', ...renderProse(operation.summary))),
+    createElement('p', ...renderProse(operation.description), ' ', renderLink(operation.operationId, 'Link to this operation')),
+    ...renderTable('Input', listInputRows(operation)),
+    createElement('h3', 'Example'),
+    createElement('pre', buildCurlCommand(method, path, operation)),
+    ...responses,
+    ...renderTable('Common errors', listErrorRows(operation)),
   );
-  return Object.assign(made, { id: it.operationId });
+  return Object.assign(element, { id: operation.operationId });
 }
 
 /** Replaces references with their schemas. A schema that contains itself is expanded only once. */
-function expand(part, schemas, within = []) {
+function expandReferences(part, schemas, ancestors = []) {
   if (typeof part !== 'object' || part === null) return part;
-  if (Array.isArray(part)) return part.map((one) => expand(one, schemas, within));
+  if (Array.isArray(part)) return part.map((child) => expandReferences(child, schemas, ancestors));
   const { $ref, ...rest } = part;
   const name = $ref?.split('#/components/schemas/')[1];
-  if (within.includes(name)) return { type: 'object' };
-  if (name !== undefined) return expand({ ...schemas[name], ...rest }, schemas, [...within, name]);
-  return Object.fromEntries(Object.entries(part).map(([key, one]) => [key, expand(one, schemas, within)]));
+  if (ancestors.includes(name)) return { type: 'object' };
+  if (name !== undefined) return expandReferences({ ...schemas[name], ...rest }, schemas, [...ancestors, name]);
+  return Object.fromEntries(Object.entries(part).map(([key, child]) => [key, expandReferences(child, schemas, ancestors)]));
 }
 
-const answer = await fetch('openapi.json');
-const api = await answer.json();
-api.paths = expand(api.paths, api.components.schemas);
-document.querySelector('#about').append(...prose(api.info.description));
+const response = await fetch('openapi.json');
+const api = await response.json();
+api.paths = expandReferences(api.paths, api.components.schemas);
+document.querySelector('#about').append(...renderProse(api.info.description));
 const groups = Map.groupBy(
   Object.entries(api.paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, it]) => ({ method, path, it })),
+    Object.entries(methods).map(([method, operation]) => ({ method, path, operation })),
   ),
-  ({ it }) => it.tags[0],
+  ({ operation }) => operation.tags[0],
 );
 const main = document.querySelector('#operations');
 const sections = [...groups].map(([tag, list]) => {
-  const operations = list.map(({ method, path, it }) => operation(method, path, it));
-  return Object.assign(element('section', element('h2', tag), ...operations), { id: tag });
+  const operations = list.map(({ method, path, operation }) => renderOperation(method, path, operation));
+  return Object.assign(createElement('section', createElement('h2', tag), ...operations), { id: tag });
 });
 main.replaceChildren(...sections);
 
 function filter(text) {
   const words = text.toLowerCase().split(/\s+/u);
-  for (const one of main.querySelectorAll('details')) {
-    one.hidden = !words.every((word) => one.textContent.toLowerCase().includes(word));
+  for (const details of main.querySelectorAll('details')) {
+    details.hidden = !words.every((word) => details.textContent.toLowerCase().includes(word));
   }
-  for (const one of sections) one.hidden = !one.querySelector('details:not([hidden])');
-  const shown = sections.filter(({ hidden }) => !hidden).map(({ id }) => id);
-  document.querySelector('#contents').replaceChildren(...shown.sort().map((id) => link(id, id)));
+  for (const section of sections) section.hidden = !section.querySelector('details:not([hidden])');
+  const visibleTags = sections.filter(({ hidden }) => !hidden).map(({ id }) => id);
+  document.querySelector('#contents').replaceChildren(...visibleTags.sort().map((id) => renderLink(id, id)));
   document.querySelector('#count').textContent = `Operations: ${main.querySelectorAll('details:not([hidden])').length}`;
 }
 
