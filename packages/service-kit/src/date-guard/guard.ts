@@ -34,7 +34,7 @@ const SAVE_INTERVAL_MS = 600_000;
 
 /** @throws ColonnadeError if the date is kept in a store that is unavailable */
 export async function startDateGuard(
-  store: DateStore,
+  storage: DateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
   const line = await storage.read().catch((err: unknown) => {

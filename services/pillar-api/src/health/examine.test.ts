@@ -120,7 +120,7 @@ test('a failed read of a stream hides no other problem', async () => {
 });
 
 test('streams are not reported as missing while NATS may be electing a leader', async () => {
-  const { parts } = await examine({ survey: { storageFault: 'no leader' } });
+  const { parts } = await examine({ survey: { storageFailure: 'no leader' } });
   assert.deepEqual(parts?.find(({ name }) => name === 'nats')?.problems, ['A NATS stream is not responding']);
 });
 
