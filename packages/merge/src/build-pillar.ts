@@ -4,12 +4,9 @@ import { attachRawJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
 import type { LayeredKey } from './layers.ts';
 import { hasOutlineLayer, isHiddenKey } from './outlines/needed-keys.ts';
-import {
-  createOutlineResolver,
-  type MinionFacts,
-  type OutlineResolver,
-  toResolveError,
-} from './outlines/resolve.ts';
+import { createOutlineResolver, type OutlineResolver } from './outlines/resolve.ts';
+import type { MinionFacts } from './outlines/resolver-state.ts';
+import { toResolveError } from './outlines/unresolvable.ts';
 
 /**
  * Builds a minion's pillar from its keys and their decrypted secrets. `marked` names the values that still contain

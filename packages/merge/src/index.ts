@@ -13,18 +13,11 @@ export {
 } from './outlines/check.ts';
 export { getInventoryGrains, listGrainPaths, listPillarGrainPaths, pickGrains } from './outlines/grains.ts';
 export { hasOutlineLayer, isHiddenKey, needsDecryption, selectNeededKeys } from './outlines/needed-keys.ts';
-export {
-  buildMinionFacts,
-  createOutlineResolver,
-  isCycleOrOverLimit,
-  type MarkerProblem,
-  type MinionFacts,
-  type OutlineResolution,
-  type OutlineResolver,
-  toResolveError,
-} from './outlines/resolve.ts';
+export { createOutlineResolver, type OutlineResolution, type OutlineResolver } from './outlines/resolve.ts';
+export { buildMinionFacts, type MinionFacts } from './outlines/resolver-state.ts';
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
 export { describeStop, isStopActive, listStops } from './outlines/stops.ts';
+export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
 export { type EstateLookup, type MergePlan, planMerge, requireMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
 export { getInventoryFact, limitRuleMemberships, matchesRule, type RuleCandidate } from './rules/evaluate.ts';

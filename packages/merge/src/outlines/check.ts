@@ -18,7 +18,7 @@ import {
   getRecipe,
   parseTextTemplate,
 } from '@colonnade/value/outline';
-import type { MinionFacts } from './resolve.ts';
+import type { MinionFacts } from './resolver-state.ts';
 
 /**
  * Checks that a client's outline is well formed.
