@@ -45,71 +45,86 @@ const TOO_LARGE = 413;
 const isRejected = (attempt: Attempt): attempt is { status: number } =>
   'status' in attempt && REJECTION_STATUSES.has(attempt.status);
 
+/** What a sender remembers across lists, to tell a bad event from an outage. */
+type SendHistory = {
+  lastDelivered: WebhookEvent | undefined;
+  consecutiveRejections: number;
+  failures: number;
+};
+
+type Sender = { options: SendOptions; history: SendHistory };
+
 /** Creates the function that sends lists to one webhook, one list at a time. */
 export function createListSender(baseOptions: SendOptions): SendList {
-  let lastDelivered: WebhookEvent | undefined;
-  let consecutiveRejections = 0;
-  let failures = 0;
+  const history: SendHistory = { lastDelivered: undefined, consecutiveRejections: 0, failures: 0 };
   const options: SendOptions = {
     ...baseOptions,
     onFailure(error, attempt) {
-      failures += 1;
+      history.failures += 1;
       baseOptions.onFailure(error, attempt);
     },
   };
-  const listProbes = (
-    item: WebhookEvent,
-    list: readonly WebhookEvent[],
-    status: number,
-  ): WebhookEvent[][] => {
-    const suspectsOutage =
-      status !== TOO_LARGE &&
-      !baseOptions.trustsEmptyList &&
-      consecutiveRejections >= SUSPICIOUS_REJECTION_COUNT;
-    const others =
-      suspectsOutage || lastDelivered === undefined ? list.filter((candidate) => candidate !== item) : [];
-    // Try a different event after each failure, because this one may be bad too.
-    const other = others.at(-1 - (failures % Math.max(others.length, 1)));
-    return [
-      ...(suspectsOutage ? [] : [[]]),
-      ...[lastDelivered, other].flatMap((candidate) => (candidate ? [[candidate]] : [])),
-    ];
-  };
-  /** @param list the whole list, of which `items` is a part */
-  const send = async <T extends WebhookEvent>(
-    items: readonly T[],
-    list: readonly WebhookEvent[],
-    signal: AbortSignal,
-  ): Promise<SendResult<T>> => {
-    const [onlyItem] = items.length === 1 ? items : [];
-    const attempt = () =>
-      onlyItem === undefined
-        ? postOnce(items, options, signal)
-        : postSingleEvent(onlyItem, (status) => listProbes(onlyItem, list, status), options, signal);
-    const status = await retryUntilFinalStatus(attempt, options, signal);
-    if (!REJECTION_STATUSES.has(status)) {
-      lastDelivered = items.at(-1);
-      consecutiveRejections = 0;
-      return { refused: [] };
-    }
-    if (onlyItem !== undefined) {
-      consecutiveRejections += 1;
-      return { refused: [{ item: onlyItem, status }] };
-    }
-    const middle = Math.ceil(items.length / 2);
-    const first = await send(items.slice(0, middle), list, signal);
-    const second = await send(items.slice(middle), list, signal);
-    return { refused: [...first.refused, ...second.refused] };
-  };
+  const sender: Sender = { options, history };
   return async (items, signal) => {
     if (items.length === 0) return { refused: [] };
-    const failuresBefore = failures;
-    const result = await send(items, items, signal);
-    if (failures === failuresBefore || result.refused.length === 0) return result;
+    const failuresBefore = history.failures;
+    const result = await sendOrSplit(sender, items, items, signal);
+    if (history.failures === failuresBefore || result.refused.length === 0) return result;
     // These rejections may have been the beginning of the outage.
     const refused = result.refused.map(({ item }) => item);
-    return await send(refused, items, signal);
+    return await sendOrSplit(sender, refused, items, signal);
   };
+}
+
+/** @param list the whole list, of which `items` is a part */
+async function sendOrSplit<T extends WebhookEvent>(
+  sender: Sender,
+  items: readonly T[],
+  list: readonly WebhookEvent[],
+  signal: AbortSignal,
+): Promise<SendResult<T>> {
+  const { options, history } = sender;
+  const onlyItem = items.length === 1 ? items[0] : undefined;
+  const attempt = () =>
+    onlyItem === undefined
+      ? postOnce(items, options, signal)
+      : postSingleEvent(onlyItem, (status) => chooseProbes(sender, onlyItem, list, status), options, signal);
+  const status = await retryUntilFinalStatus(attempt, options, signal);
+  if (!REJECTION_STATUSES.has(status)) {
+    history.lastDelivered = items.at(-1);
+    history.consecutiveRejections = 0;
+    return { refused: [] };
+  }
+  if (onlyItem !== undefined) {
+    history.consecutiveRejections += 1;
+    return { refused: [{ item: onlyItem, status }] };
+  }
+  const middle = Math.ceil(items.length / 2);
+  const first = await sendOrSplit(sender, items.slice(0, middle), list, signal);
+  const second = await sendOrSplit(sender, items.slice(middle), list, signal);
+  return { refused: [...first.refused, ...second.refused] };
+}
+
+/** Returns the lists that can show that the webhook works although it rejected `item`, in the order to try them. */
+function chooseProbes(
+  { options, history }: Sender,
+  item: WebhookEvent,
+  list: readonly WebhookEvent[],
+  status: number,
+): WebhookEvent[][] {
+  const { lastDelivered, consecutiveRejections, failures } = history;
+  const suspectsOutage =
+    status !== TOO_LARGE && !options.trustsEmptyList && consecutiveRejections >= SUSPICIOUS_REJECTION_COUNT;
+  const probes: WebhookEvent[][] = [];
+  if (!suspectsOutage) probes.push([]);
+  if (lastDelivered !== undefined) probes.push([lastDelivered]);
+  if (suspectsOutage || lastDelivered === undefined) {
+    const others = list.filter((candidate) => candidate !== item).reverse();
+    // Try a different event after each failure, because this one may be bad too.
+    const other = others.length > 0 ? others[failures % others.length] : undefined;
+    if (other !== undefined) probes.push([other]);
+  }
+  return probes;
 }
 
 /**
