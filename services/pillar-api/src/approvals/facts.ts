@@ -11,7 +11,8 @@ import {
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { type ComparedMinion, findReach } from '../effects/affected-minions.ts';
-import { type BeforeAfter, mapBeforeAfter, type PillarComparison } from '../effects/compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
+import type { PillarComparison } from '../effects/compare.ts';
 import { getEffectRowKey } from '../effects/coverage.ts';
 import { findWholePillars, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
 import { type EstateDiff, readMinions } from '../effects/estate-diff.ts';

@@ -12,7 +12,7 @@ import {
 } from '@colonnade/estate-store';
 import { stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { type ComparedMinion, streamAffectedMinions } from '../effects/affected-minions.ts';
-import { mapBeforeAfter } from '../effects/compare.ts';
+import { mapBeforeAfter } from '../effects/before-after.ts';
 import type { WatcherFactory } from '../effects/effects.ts';
 import { type EstateDiff, readEstateDiff } from '../effects/estate-diff.ts';
 import { findReferenceTargets } from '../effects/reference-graph.ts';

@@ -2,7 +2,7 @@
 import { parseEnv } from '@colonnade/contracts';
 import { type EstateView, splitMinionKey } from '@colonnade/estate-store';
 import { compareMinionKeys, formatMinionKey } from '../minions/reach.ts';
-import type { BeforeAfter } from './compare.ts';
+import type { BeforeAfter } from './before-after.ts';
 import { type EstateDiff, extractCollectionIds, filterSharedScopes, readMinions } from './estate-diff.ts';
 import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import type { MinionMemberships } from './simulate-mutations.ts';

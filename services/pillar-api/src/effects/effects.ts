@@ -20,7 +20,8 @@ import {
   streamAffectedMinions,
   streamNamedMinions,
 } from './affected-minions.ts';
-import { type BeforeAfter, createPillarComparer, mapBeforeAfter, type PillarComparison } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
+import { createPillarComparer, type PillarComparison } from './compare.ts';
 import { type CoverageLookup, createCoverageTracker } from './coverage.ts';
 import { findDependencies, type PillarDependencies } from './dependencies.ts';
 import {

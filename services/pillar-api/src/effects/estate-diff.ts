@@ -4,7 +4,7 @@ import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import type { BeforeAfter } from './compare.ts';
+import type { BeforeAfter } from './before-after.ts';
 import { batchKeys } from './key-batches.ts';
 import type { ScopePillars } from './merging.ts';
 import { GRAINS_TARGET } from './reference-graph.ts';

@@ -1,6 +1,7 @@
 import { COLLECTIONS_KEY } from '@colonnade/contracts';
 import { type CollectionTree, withAncestors } from '@colonnade/merge';
-import { type BeforeAfter, mapBeforeAfter, type PillarComparison } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
+import type { PillarComparison } from './compare.ts';
 
 /**
  * Returns a function that compares the collections by which Salt can target a minion. Each collection that it joins or

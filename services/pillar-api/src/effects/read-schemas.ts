@@ -1,7 +1,7 @@
 import { collectionEnv, type FileScope, type SchemaTarget } from '@colonnade/contracts';
 import type { EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
-import { type BeforeAfter, mapBeforeAfter } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import type { EstateDiff } from './estate-diff.ts';
 import type { Fleet } from './simulate-mutations.ts';
 

@@ -15,7 +15,7 @@ import {
   splitMinionKey,
 } from '@colonnade/estate-store';
 import { coalesceCalls } from '@colonnade/service-kit';
-import { type BeforeAfter, mapBeforeAfter } from '../effects/compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import { describeBrokenReferences } from '../effects/describe.ts';
 import { findBrokenReferences } from '../effects/effects.ts';
 import { collectSharedScopes, readEstateDiff } from '../effects/estate-diff.ts';

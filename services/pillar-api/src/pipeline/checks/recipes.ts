@@ -15,7 +15,7 @@ import { BASE_ENV } from '@colonnade/merge';
 import { stringifyCanonical } from '@colonnade/value';
 import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
 import { findReach, streamAffectedMinions } from '../../effects/affected-minions.ts';
-import { mapBeforeAfter } from '../../effects/compare.ts';
+import { mapBeforeAfter } from '../../effects/before-after.ts';
 import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/estate-diff.ts';
 import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
