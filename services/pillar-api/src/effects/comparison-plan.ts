@@ -1,0 +1,50 @@
+import type { EstateView } from '@colonnade/estate-store';
+import { type EstateDiff, filterSharedScopes } from './estate-diff.ts';
+import type { EffectsOptions, EffectsWatcher, SearchOptions } from './options.ts';
+import type { SchemaChange } from './read-schemas.ts';
+import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './reference-graph.ts';
+
+export type ComparisonRequest = {
+  view: EstateView;
+  change: EstateDiff;
+  graphs: readonly ReferenceGraph[];
+  options: EffectsOptions & SearchOptions;
+  schemaChange: SchemaChange;
+  watcher: EffectsWatcher | undefined;
+};
+
+export type ComparisonPlan = ComparisonRequest & {
+  /** The names to compare. */
+  names: ReadonlySet<string>;
+  /** Skips comparing values. */
+  onlyBroken: boolean;
+  findsMemberships: boolean;
+  /** The scopes whose pillars or schemas change. */
+  changed: ReadonlySet<string>;
+  /** The changed scopes that minions share. */
+  changedShared: readonly string[];
+};
+
+/** @returns undefined if there is nothing to compare */
+export function planComparison(request: ComparisonRequest): ComparisonPlan | undefined {
+  const { change, graphs, options, schemaChange, watcher } = request;
+  const { firstBroken = false, againstEmpty = false, onlyViolations = false } = options;
+  const onlyBroken = watcher === undefined && (firstBroken || againstEmpty || onlyViolations);
+  // A search lists all of its minions' names, so any other referrer belongs to other minions.
+  const affected = [
+    ...(againstEmpty ? change.names : findReachableNames(graphs, 'referrers', change.names)),
+    ...schemaChange.moved,
+  ];
+  const canBreak = (name: string) =>
+    schemaChange.names.has(name) || (!onlyViolations && graphs.some(({ targets }) => targets.has(name)));
+  const names = new Set(affected.filter((name) => name !== GRAINS_TARGET && (!onlyBroken || canBreak(name))));
+  const findsMemberships = !onlyBroken && !againstEmpty && (change.movesScopes || change.minions[1].size > 0);
+  if (names.size === 0 && !findsMemberships) return undefined;
+
+  const { removed, added } = change.pillars;
+  const changed = new Set(
+    [...removed, ...added].map(({ pillarenv }) => pillarenv).concat(schemaChange.changed),
+  );
+  const changedShared = filterSharedScopes(change.fleets, changed);
+  return { ...request, names, onlyBroken, findsMemberships, changed, changedShared };
+}
