@@ -11,9 +11,10 @@ import {
 } from '../support/image.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
+import { skipWithoutProxy } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { createOperator } from './operator.ts';
-import { prepareProgramMounts, skipWithoutProxy } from './programs.ts';
+import { prepareProgramMounts } from './programs.ts';
 
 type Service = {
   image: string;

@@ -1,12 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { findNatsServer, findOnPath, findRedisServer } from '@colonnade/embedded/servers';
+import { findNatsServer, findRedisServer } from '@colonnade/embedded/servers';
 import { findMongod } from '../support/replica-set.ts';
-
-/** Returns the reason the proxy cannot run here, or false if it can. */
-export function skipWithoutProxy(): false | string {
-  return findOnPath('haproxy', process.env).length === 0 && 'no haproxy: apt-get install haproxy';
-}
 
 /**
  * Creates a folder for the PATH of a simulated host or container, with Node.js and the test servers.

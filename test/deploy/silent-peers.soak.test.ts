@@ -16,10 +16,10 @@ import { buildNatsUrl } from '../../packages/deploy/src/config/nats.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { getConfigDir, STATE_ROOT } from '../../packages/deploy/src/parts.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
+import { skipWithoutProxy } from '../support/programs.ts';
 import { runShellIn } from '../support/protectors.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { skipWithoutProxy } from './programs.ts';
 
 const LONG_WAIT = { limitMs: 60_000, everyMs: 250 };
 /** The recovery time that docs/operate/outages.md promises. */

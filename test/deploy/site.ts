@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
+import { skipWithoutProxy } from '../support/programs.ts';
 import { startSpanCollector } from '../support/span-collector.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type SimulatedHost, startHosts } from './hosts.ts';
 import { compileInSalt, createOperator } from './operator.ts';
-import { skipWithoutProxy } from './programs.ts';
 
 /** Poll slowly, because most checks start a program and the hosts need the CPU. */
 export const LONG_WAIT = { limitMs: 240_000, everyMs: 1000 };

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { REPO_ROOT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
+import { REPO_ROOT } from '../support/repo-root.ts';
 import { LAST_RELEASE, RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { MINION, type SaltScenario, SECRET } from './scenario.ts';
 

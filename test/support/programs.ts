@@ -14,3 +14,8 @@ export function skipWithoutPrograms(...names: readonly string[]): false | string
   const missing = names.find((name) => findOnPath(name, process.env).length === 0);
   return missing !== undefined && `no ${missing}: apt-get install ${PACKAGES[missing] ?? missing}`;
 }
+
+/** Returns the reason the proxy cannot run here, or false if it can. */
+export function skipWithoutProxy(): false | string {
+  return findOnPath('haproxy', process.env).length === 0 && 'no haproxy: apt-get install haproxy';
+}

@@ -12,15 +12,10 @@ import {
 } from '@colonnade/embedded';
 import type { NatsServer } from '@colonnade/embedded/servers';
 import { createBalancer } from '../faults/cluster/balancer.ts';
-import {
-  provision,
-  REPO_ROOT,
-  resolveReleaseProgram,
-  SERVICES,
-  startReplicas,
-} from '../faults/cluster/replicas.ts';
+import { provision, resolveReleaseProgram, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
 import { addObserverUser, connectNatsObserver } from '../faults/nats-observer.ts';
 import type { ObservedSystem } from '../faults/system.ts';
+import { REPO_ROOT } from '../support/repo-root.ts';
 import { startTestNats, startTestRedis } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 

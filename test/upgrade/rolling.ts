@@ -1,7 +1,7 @@
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { checkRun } from '../faults/checks/check-run.ts';
-import { REPO_ROOT, waitUntilReady } from '../faults/cluster/replicas.ts';
+import { waitUntilReady } from '../faults/cluster/replicas.ts';
 import { assertNoViolations, createHistory, type RunHistory } from '../faults/history.ts';
 import { startClients } from '../faults/run.ts';
 import type { StoreKind } from '../faults/system.ts';
@@ -9,6 +9,7 @@ import { buildCanary } from '../faults/workload/estate.ts';
 import { skipWithoutGo } from '../support/go.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
+import { REPO_ROOT } from '../support/repo-root.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { findFreePort, startChild } from '@colonnade/embedded/servers';
 import { createHealth, createMetrics, createOpsRoutes } from '@colonnade/service-kit';
-import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
+import { skipWithoutProxy } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildProxyFiles } from '../src/config/proxy.ts';

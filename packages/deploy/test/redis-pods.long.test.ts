@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import { BRIDGE_ALIVE_KEY, buildMasterAclRules } from '@colonnade/contracts';
 import { Redis } from 'ioredis';
-import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
+import { skipWithoutProxy } from '../../../test/support/programs.ts';
 import { findTestServer } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';

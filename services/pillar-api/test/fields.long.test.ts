@@ -8,7 +8,7 @@ import {
   type FullRecords,
   readFullRecords,
   writeFullRecords,
-} from '../../../packages/estate-store/test/adapter-suite/fields.ts';
+} from '../../../packages/estate-store/test/adapter-suite/full-records.ts';
 import { type ApiUser, IF_MATCH_ANY, sendOk } from './review-requests.ts';
 import { startApiWorld } from './support.ts';
 

@@ -15,6 +15,7 @@ import { createFaultyHost } from '../../support/faulty-host.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
+import { REPO_ROOT } from '../../support/repo-root.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../support/small-disk.ts';
 import { tempDir } from '../../support/temp.ts';
 import { openProxyLink, type ProxyLink } from '../link.ts';
@@ -25,7 +26,7 @@ import { HTTP_TIMEOUT_MS } from '../workload/http.ts';
 import { createBalancer, watchUnhealthyApis } from './balancer.ts';
 import { listDegradations } from './degradations.ts';
 import { findNatsLeader, findRedisPrimary } from './leaders.ts';
-import { provision, REPO_ROOT, startReplicas } from './replicas.ts';
+import { provision, startReplicas } from './replicas.ts';
 
 const HOOK_DISK_MB = 64;
 

@@ -9,9 +9,8 @@ import {
   PROGRAMS,
   type ProgramName,
 } from '../../../packages/service-kit/src/programs.ts';
+import { REPO_ROOT } from '../../support/repo-root.ts';
 import { waitFor } from '../../support/wait-for.ts';
-
-export const REPO_ROOT = path.resolve(import.meta.dirname, '../../..');
 
 /** Listed in the upgrade order from docs/operate/upgrade.md. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
