@@ -10,7 +10,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../../services/pillar-api/test/review-requests.ts';
+} from '../support/pillar-api/review-requests.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type AgingInstallation, LONG_WAIT } from './installation.ts';
 

@@ -3,9 +3,9 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createApiClient, startStack } from '@colonnade/embedded';
-import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import { areGenerationsIdle } from '../e2e/generations-idle.ts';
+import { runAsOnTerminal } from '../support/cli/in-process.ts';
 import { createFaultyHost } from '../support/faulty-host.ts';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 

@@ -1,7 +1,7 @@
 // An operator who reads `health`, does what it says, and does nothing else.
 import assert from 'node:assert/strict';
-import { sendOk } from '../../services/pillar-api/test/review-requests.ts';
 import { createHealthClient } from '../support/health.ts';
+import { sendOk } from '../support/pillar-api/review-requests.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type AgingClients, CI_TOKEN, readPillar } from './clients.ts';
 import { DAY_MS, LONG_WAIT } from './installation.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { getCliPath } from '../support/bundles.ts';
+import { RELEASES } from '../support/releases.ts';
 import { skipWithout } from '../support/servers.ts';
-import { RELEASES } from '../upgrade/release.ts';
 import { compareRecordings } from './compare.ts';
 import { type Recording, recordRelease, recordScenario } from './record.ts';
 import { SHORT_SCENARIO } from './scenario/short.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getCliPath } from '../support/bundles.ts';
+import { LAST_RELEASE } from '../support/releases.ts';
 import { skipWithout } from '../support/servers.ts';
-import { LAST_RELEASE } from '../upgrade/release.ts';
 import { checkDifferences } from './check-differences.ts';
 import { compareRecordings } from './compare.ts';
 import { EXCEPTIONS } from './exceptions.ts';

@@ -11,8 +11,8 @@ import {
   PROGRAMS,
   type ProgramName,
 } from '../../packages/service-kit/src/programs.ts';
+import { installRelease, LAST_RELEASE } from '../support/releases.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
 import { KNOWN_DIFFERENCES } from './differences.ts';
 import type { TestResult } from './reporter.ts';
 

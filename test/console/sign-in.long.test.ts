@@ -11,18 +11,13 @@ import { after, before, describe, test } from 'node:test';
 import type { HealthReport } from '@colonnade/contracts';
 import type { BrowserContext, Page } from 'playwright-core';
 import { findIssuerProblem } from '../../packages/identity/src/index.ts';
-import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import {
-  type ApiWorld,
-  sendPlain,
-  startApiWorld,
-  toPlainBody,
-} from '../../services/pillar-api/test/support.ts';
 import { getCliPath } from '../support/bundles.ts';
 import { findFreePort } from '../support/free-port.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
-import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '../support/keycloak.ts';
-import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc-provider.ts';
+import { startOidcIssuer } from '../support/oidc/issuer.ts';
+import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '../support/oidc/keycloak.ts';
+import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc/provider.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from '../support/pillar-api/harness.ts';
 import { tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { IF_MATCH_ANY, sendOk } from '../../services/pillar-api/test/review-requests.ts';
 import { seedFleetHistory } from '../support/fleet-history.ts';
+import { IF_MATCH_ANY, sendOk } from '../support/pillar-api/review-requests.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from './browser.ts';
 import { MASTER, SHOP_SCREEN } from './estate.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { eventually } from '../events/eventually.ts';
+import { eventually } from '../support/eventually.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
 import { createEstateWriter } from '../support/stack.ts';

@@ -6,13 +6,13 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { findFreePort } from '@colonnade/embedded/servers';
-import { startControlPlane } from '../../services/tls-rotator/test/control-plane.ts';
-import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
-import { startRotatorProcess } from '../../services/tls-rotator/test/support.ts';
-import { eventually } from '../events/eventually.ts';
-import { createExchangeTestClient } from '../events/exchange-client.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
+import { createTestCa } from '../support/pki.ts';
 import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
+import { startControlPlane } from '../support/tls-rotator/control-plane.ts';
+import { startRotatorProcess } from '../support/tls-rotator/harness.ts';
 import { MASTER } from './estate.ts';
 
 export type TestSystem = Awaited<ReturnType<typeof startTestSystem>>;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc-provider.ts';
+import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc/provider.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
-import type { OidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { findFreePort } from '../support/free-port.ts';
+import type { OidcIssuer } from '../support/oidc/issuer.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Operator } from './operator.ts';
 

@@ -4,8 +4,8 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findNatsServer } from '@colonnade/embedded/servers';
 import { parse, stringify } from 'yaml';
-import { createBundledCli } from '../../packages/cli/test/support.ts';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
+import { createBundledCli } from '../support/cli/harness.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
 
 export const checkout = path.join(import.meta.dirname, '..', '..');

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { parse } from 'yaml';
-import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { startOidcIssuer } from '../support/oidc/issuer.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { SimulatedHost } from './hosts.ts';

@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bridgeRefreshKey } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { areGenerationsIdle } from './generations-idle.ts';
 
 const MASTER = 'east';
 const MINIONS = ['web-1', 'db-1'];

@@ -3,9 +3,9 @@ import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { areGenerationsIdle } from './generations-idle.ts';
 
 const MASTER = 'east';
 

@@ -4,11 +4,11 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { createBundledCli, getStackEnv, type TestCli } from '../../packages/cli/test/support.ts';
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
+import { createBundledCli, getStackEnv, type TestCli } from '../support/cli/harness.ts';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { areGenerationsIdle } from './generations-idle.ts';
 import { EXTRA_HOOK_EXAMPLES, type HookExample } from './hook-examples.ts';
 
 /** Parses each section of the page that is named after an event into a script, a command and the expected output. */

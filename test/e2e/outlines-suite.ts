@@ -14,10 +14,10 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { scanFolderForSecrets } from '../support/secret-leaks.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { areGenerationsIdle } from './generations-idle.ts';
 
 const ROOT = { tgt_type: 'root' };
 const DB = { tgt_type: 'collection', collection_id: 'db' };

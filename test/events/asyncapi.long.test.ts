@@ -7,9 +7,9 @@ import { after, test } from 'node:test';
 import { headers } from '@nats-io/transport-node';
 import { buildAsyncApi } from '../../packages/contracts/src/events/asyncapi.ts';
 import { createSchemaChecker } from '../support/api-documents.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { startTestStack } from '../support/stack.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient } from './exchange-client.ts';
 
 const webhook = createServer().listen(0, '127.0.0.1');
 await once(webhook, 'listening');

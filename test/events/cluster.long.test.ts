@@ -5,14 +5,14 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
-import { formatDaysFromNow, loadTestCa } from '../../services/tls-rotator/test/pki.ts';
 import { getCliPath } from '../support/bundles.ts';
 import { createTestAuthority } from '../support/certificates.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
+import { formatDaysFromNow, loadTestCa } from '../support/pki.ts';
 import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient } from './exchange-client.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 

@@ -4,10 +4,10 @@ import net from 'node:net';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { startTestStack } from '../support/stack.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient } from './exchange-client.ts';
 
 const IDLE_SUBSCRIBERS = 99;
 const EVENTS = 30;

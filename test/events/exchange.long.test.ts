@@ -17,9 +17,9 @@ import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
 import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient, type EnrolledHost } from '../support/exchange-client.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient, type EnrolledHost } from './exchange-client.ts';
 
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const IF_EXISTS = { 'if-match': '*' };

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { startTestStack } from '../support/stack.ts';
 import { startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient } from './exchange-client.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml');
 const world = await startTestStack({

@@ -7,12 +7,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
 import { readStream } from '../../packages/bus/src/read-stream.ts';
 import { DELIVERY_GROUPS, getDeliveryGroup } from '../../services/pillar-api/src/subscriptions/groups.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
+import { installRelease, RELEASES } from '../support/releases.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { startTestStack } from '../support/stack.ts';
-import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
-import { eventually } from './eventually.ts';
-import { createExchangeTestClient } from './exchange-client.ts';
 
 const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };
 const NAMES = Array.from({ length: 100 }, (_, index) => `reader-${index}`);

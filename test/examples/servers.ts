@@ -4,21 +4,21 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Stack } from '@colonnade/embedded';
 import { MongoClient } from 'mongodb';
-import { getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
-import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { getStackEnv, writePrivateFile } from '../support/cli/harness.ts';
+import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { findFreePort } from '../support/free-port.ts';
+import { startKube } from '../support/kube.ts';
+import { startOidcIssuer } from '../support/oidc/issuer.ts';
+import { createTestCa } from '../support/pki.ts';
+import { startReplicaSet } from '../support/replica-set.ts';
+import { startTestStack } from '../support/stack.ts';
 import {
   applyManifests,
   createClusterAdmin,
   startRotator,
   writeRestrictedKubeconfig,
-} from '../../services/tls-rotator/test/support.ts';
-import { createTestAuthority } from '../support/certificates.ts';
-import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { startKube } from '../support/kube.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { startTestStack } from '../support/stack.ts';
+} from '../support/tls-rotator/harness.ts';
 
 /** Starts Colonnade with an exchange, an issuer, webhooks and a Salt.Box database. */
 export async function startExampleServers(resources: AsyncDisposableStack, dir: string) {

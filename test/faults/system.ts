@@ -17,12 +17,12 @@ import type { RunningServer } from '@colonnade/embedded/servers';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { writeKubeconfig } from '../support/fake-webhook.ts';
 import { generateDatabaseName } from '../support/mongo.ts';
+import { openProxyLink, type ProxyLink } from '../support/proxy-link.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import type { HealthApi } from './checks/health.ts';
 import type { Degradation } from './cluster/degradations.ts';
 import { waitUntilReady } from './cluster/replicas.ts';
-import { openProxyLink, type ProxyLink } from './link.ts';
 import { addObserverUser, connectNatsObserver } from './nats-observer.ts';
 import type { FaultTargets } from './schedule.ts';
 import {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { readClock, recordMinionEvidence } from '../../services/pillar-api/src/minions/states/record.ts';
-import { type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/review-requests.ts';
+import { type JsonRow, sendAs, sendOk } from '../support/pillar-api/review-requests.ts';
 import { startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

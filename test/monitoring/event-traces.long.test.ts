@@ -13,8 +13,8 @@ import { createTraceState, propagation, ROOT_CONTEXT, trace } from '@opentelemet
 import { NodeSDK } from '@opentelemetry/sdk-node';
 import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
-import { eventually } from '../events/eventually.ts';
-import { createExchangeTestClient } from '../events/exchange-client.ts';
+import { eventually } from '../support/eventually.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { getSpanAttributes, startSpanCollector } from '../support/span-collector.ts';
 import { startTestStack } from '../support/stack.ts';
 

@@ -4,6 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { getLogFileNames, getNextRotationStamp } from '../../packages/audit-log/src/files.ts';
+import { createFaultyHost } from '../support/faulty-host.ts';
+import { createHealthClient } from '../support/health.ts';
 import {
   IF_ABSENT,
   IF_MATCH_ANY,
@@ -11,9 +13,7 @@ import {
   propose,
   sendAs,
   sendOk,
-} from '../../services/pillar-api/test/review-requests.ts';
-import { createFaultyHost } from '../support/faulty-host.ts';
-import { createHealthClient } from '../support/health.ts';
+} from '../support/pillar-api/review-requests.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';

@@ -30,10 +30,10 @@ import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, parseTlsServers } from '../../packages/service-kit/src/vitals.ts';
-import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
-import { createExchangeTestClient } from '../events/exchange-client.ts';
 import { getCliPath } from '../support/bundles.ts';
+import { createExchangeTestClient } from '../support/exchange-client.ts';
 import { createHealthClient } from '../support/health.ts';
+import { createTestCa } from '../support/pki.ts';
 import { startTestNats } from '../support/servers.ts';
 import { mountSmallDisk, skipWithoutMount } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';

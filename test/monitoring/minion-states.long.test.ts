@@ -7,7 +7,9 @@ import { connectBus } from '@colonnade/bus';
 import { estateRecordOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
 import { createMasterRedisUser, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { runInProcess } from '../../packages/cli/test/in-process.ts';
+import { runInProcess } from '../support/cli/in-process.ts';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
+import { createHealthClient } from '../support/health.ts';
 import {
   createToken,
   IF_ABSENT,
@@ -15,12 +17,10 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../../services/pillar-api/test/review-requests.ts';
-import { areGenerationsIdle } from '../e2e/generations-idle.ts';
-import { createHealthClient } from '../support/health.ts';
+} from '../support/pillar-api/review-requests.ts';
+import { installRelease, RELEASES } from '../support/releases.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { installRelease, RELEASES } from '../upgrade/release.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 

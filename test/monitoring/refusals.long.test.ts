@@ -2,15 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import {
-  IF_MATCH_ANY,
-  type JsonRow,
-  sendAs,
-  sendOk,
-} from '../../services/pillar-api/test/review-requests.ts';
-import { areGenerationsIdle } from '../e2e/generations-idle.ts';
+import { runAsOnTerminal } from '../support/cli/in-process.ts';
+import { areGenerationsIdle } from '../support/generations-idle.ts';
 import { createHealthClient } from '../support/health.ts';
+import { IF_MATCH_ANY, type JsonRow, sendAs, sendOk } from '../support/pillar-api/review-requests.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

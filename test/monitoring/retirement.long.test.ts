@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { runAsOnTerminal, runInProcess } from '../../packages/cli/test/in-process.ts';
+import { runAsOnTerminal, runInProcess } from '../support/cli/in-process.ts';
+import { seedFleetHistory } from '../support/fleet-history.ts';
 import {
   createToken,
   IF_ABSENT,
   IF_MATCH_ANY,
   type JsonRow,
   sendOk,
-} from '../../services/pillar-api/test/review-requests.ts';
-import { seedFleetHistory } from '../support/fleet-history.ts';
+} from '../support/pillar-api/review-requests.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

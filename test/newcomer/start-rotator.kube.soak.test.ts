@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
-import {
-  applyManifests,
-  createClusterAdmin,
-  writeKubeconfig,
-} from '../../services/tls-rotator/test/support.ts';
 import { getCliPath } from '../support/bundles.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { startKube } from '../support/kube.ts';
+import { createTestCa } from '../support/pki.ts';
 import { tempDir } from '../support/temp.ts';
+import { applyManifests, createClusterAdmin, writeKubeconfig } from '../support/tls-rotator/harness.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startAsUser } from './start-as-user.ts';
 

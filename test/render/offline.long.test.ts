@@ -13,8 +13,8 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
+import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
 import { getCaseCount, isSoakTest } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyRedisLibrary } from '../support/salt.ts';

@@ -1,7 +1,7 @@
 import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import { fromPlain, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { createMarker, formatReference, listMarkers, valueToOutline } from '@colonnade/value/outline';
-import { arbitraryValue } from '../../packages/value/test/arbitrary-value.ts';
+import { arbitraryValue } from '../support/arbitrary-value.ts';
 import { fc } from '../support/property.ts';
 import { createRandom, type Random } from '../support/random.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
 import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

@@ -9,14 +9,9 @@ import { after, before, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { parse } from 'yaml';
-import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
-import {
-  createBundledCli,
-  getStackEnv,
-  type TestCli,
-  writePrivateFile,
-} from '../../packages/cli/test/support.ts';
-import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from '../support/cli/harness.ts';
+import { openShell, splitWords } from '../support/cli/shell.ts';
+import { startOidcIssuer } from '../support/oidc/issuer.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TestCli } from '../../packages/cli/test/support.ts';
+import type { TestCli } from '../support/cli/harness.ts';
 
 /** The tools of the files suite, whose repository `main` owns the whole estate. */
 export type TestRepository = {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { type ApiClient, type BridgeClient, createApiClient } from '@colonnade/embedded';
-import { sendPlain, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { sendPlain, toPlainBody } from '../support/pillar-api/harness.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 

@@ -6,15 +6,10 @@ import { after, before, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
-import {
-  createBundledCli,
-  getStackEnv,
-  type TestCli,
-  writePrivateFile,
-} from '../../packages/cli/test/support.ts';
-import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { sendPlain, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from '../support/cli/harness.ts';
+import { openShell, splitWords } from '../support/cli/shell.ts';
+import { startOidcIssuer } from '../support/oidc/issuer.ts';
+import { sendPlain, toPlainBody } from '../support/pillar-api/harness.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';

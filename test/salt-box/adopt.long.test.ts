@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { createMasterRedisUser, registerOrRenewMaster } from '@colonnade/embedded';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { type Db, ObjectId } from 'mongodb';
-import { writePrivateFile } from '../../packages/cli/test/support.ts';
+import { writePrivateFile } from '../support/cli/harness.ts';
 import { skipWithoutMongo } from '../support/mongo.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { type SaltBoxChannel, startSaltBoxChannel } from './channel.ts';

@@ -1,5 +1,5 @@
 import { MongoClient } from 'mongodb';
-import { createBundledCli, getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv, writePrivateFile } from '../support/cli/harness.ts';
 import { buildStoreEnv, startTestMongo } from '../support/mongo.ts';
 import { startTestStack } from '../support/stack.ts';
 import { SALT_BOX_KEY, seedSaltBox } from './database.ts';

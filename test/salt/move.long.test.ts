@@ -6,7 +6,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
 import { parse } from 'yaml';
-import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
 import { soakTest } from '../support/soak-test.ts';

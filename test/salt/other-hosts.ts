@@ -4,8 +4,8 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { compilePillar } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
+import { LAST_RELEASE, RELEASES, unpackRelease } from '../support/releases.ts';
 import { REPO_ROOT } from '../support/repo-root.ts';
-import { LAST_RELEASE, RELEASES, unpackRelease } from '../upgrade/release.ts';
 import { MINION, type SaltScenario, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };

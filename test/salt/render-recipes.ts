@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parse } from 'yaml';
-import { openShell } from '../../packages/cli/test/shell.ts';
-import { createBundledCli } from '../../packages/cli/test/support.ts';
+import { createBundledCli } from '../support/cli/harness.ts';
+import { openShell } from '../support/cli/shell.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import type { Salt, SaltVersion } from '../support/salt.ts';
 

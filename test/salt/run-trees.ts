@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { createBundledCli } from '../../packages/cli/test/support.ts';
+import { createBundledCli } from '../support/cli/harness.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyRedisLibrary } from '../support/salt.ts';
 import { startTestStack } from '../support/stack.ts';

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
-import { openProxyLink, type ProxyLink } from '../faults/link.ts';
+import { openProxyLink, type ProxyLink } from './proxy-link.ts';
 import { waitFor } from './wait-for.ts';
 
 /** Makes some processes behave as if they ran on a half-broken host, without changing anything on this machine. */

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import type * as Facts from '../../services/tls-rotator/src/rules/node-facts.ts';
 import type * as Machine from '../../services/tls-rotator/src/rules/node-state-machine.ts';
-import { ModelNode } from '../../services/tls-rotator/test/model-node.ts';
-import { installRelease, LAST_RELEASE } from './release.ts';
+import { installRelease, LAST_RELEASE } from '../support/releases.ts';
+import { ModelNode } from '../support/tls-rotator/model-node.ts';
 
 const FIRST: Machine.NodePlan = {
   attempt: 'first',

@@ -1,4 +1,4 @@
+import { LAST_RELEASE } from '../support/releases.ts';
 import { testKeyCompatibility } from './keys.ts';
-import { LAST_RELEASE } from './release.ts';
 
 testKeyCompatibility(LAST_RELEASE);

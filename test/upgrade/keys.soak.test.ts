@@ -1,5 +1,5 @@
+import { RELEASES } from '../support/releases.ts';
 import { testKeyCompatibility } from './keys.ts';
-import { RELEASES } from './release.ts';
 
 testKeyCompatibility(RELEASES['0.3']);
 testKeyCompatibility(RELEASES['0.4']);

@@ -11,8 +11,8 @@ import { loadRootKey } from '../../packages/deploy/src/root-key/keys.ts';
 import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
+import { installRelease } from '../support/releases.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease } from './release.ts';
 
 // These types use the names that the releases export.
 type ReleasedContracts = {

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { writeRelease } from '../../packages/deploy/src/release-files.ts';
 import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
 import { listHeadingAnchors } from '../../scripts/checks/links.ts';
+import { RELEASES } from '../support/releases.ts';
 import { tempDir } from '../support/temp.ts';
-import { RELEASES } from './release.ts';
 
 const SHIPPED = ['infra', 'packages', 'services', 'scripts/bootstrap', ':!*.md', ':!*.test.*', ':!*/test/*'];
 

@@ -13,7 +13,7 @@ import {
 } from '@colonnade/contracts';
 import { createFixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { installRelease, RELEASES } from './release.ts';
+import { installRelease, RELEASES } from '../support/releases.ts';
 
 // Runs the release's own code against a stored outline. The current keyring stands in for crypto-kms.
 

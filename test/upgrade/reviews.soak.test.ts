@@ -3,6 +3,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
 import { copyStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
+import { assertProblem, sendPlain, startApiWorld, toPlainBody } from '../support/pillar-api/harness.ts';
 import {
   type ApiUser,
   acknowledge,
@@ -17,16 +19,9 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from '../../services/pillar-api/test/review-requests.ts';
-import {
-  assertProblem,
-  sendPlain,
-  startApiWorld,
-  toPlainBody,
-} from '../../services/pillar-api/test/support.ts';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
+} from '../support/pillar-api/review-requests.ts';
+import { installRelease, RELEASES } from '../support/releases.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, RELEASES } from './release.ts';
 
 const release = await installRelease(RELEASES['0.2']);
 const releasedStore = await import(path.join(release, 'packages/estate-store/src/index.ts'));

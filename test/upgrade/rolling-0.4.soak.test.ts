@@ -1,4 +1,4 @@
-import { RELEASES } from './release.ts';
+import { RELEASES } from '../support/releases.ts';
 import { testRollingUpgrade } from './rolling.ts';
 
 testRollingUpgrade(RELEASES['0.4'], 'sqlite');

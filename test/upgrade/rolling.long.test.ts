@@ -1,4 +1,4 @@
-import { LAST_RELEASE } from './release.ts';
+import { LAST_RELEASE } from '../support/releases.ts';
 import { testRollingUpgrade } from './rolling.ts';
 
 testRollingUpgrade(LAST_RELEASE, 'sqlite');

@@ -8,13 +8,13 @@ import type { StoreKind } from '../faults/system.ts';
 import { buildCanary } from '../faults/workload/estate.ts';
 import { skipWithoutGo } from '../support/go.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
+import { installRelease } from '../support/releases.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
 import { REPO_ROOT } from '../support/repo-root.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
-import { installRelease } from './release.ts';
 import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './smoke-checks.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));

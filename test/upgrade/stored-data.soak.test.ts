@@ -1,4 +1,4 @@
-import { RELEASES } from './release.ts';
+import { RELEASES } from '../support/releases.ts';
 import { testStoredData } from './stored-data.ts';
 
 testStoredData(RELEASES['0.3']);

@@ -4,7 +4,6 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decodeAuditMessage } from '@colonnade/contracts';
 import type { FastifyInstance } from 'fastify';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   compileTestPolicy,
   type RealBus,
@@ -15,7 +14,8 @@ import {
   startApp,
   startRealBus,
   type TestApp,
-} from './support.ts';
+} from '../../../test/support/audit/app.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 let bus: RealBus;
 let api: Bus;

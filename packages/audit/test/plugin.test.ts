@@ -7,9 +7,6 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import type { AuditEvent } from '@colonnade/contracts';
 import type { FastifyInstance } from 'fastify';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { openPolicySource } from '../src/index.ts';
 import {
   compileTestPolicy,
   createRecordingTelemetry,
@@ -21,7 +18,10 @@ import {
   startRealBus,
   type TestApp,
   zTestBody,
-} from './support.ts';
+} from '../../../test/support/audit/app.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { openPolicySource } from '../src/index.ts';
 
 let bus: RealBus;
 let api: Bus;

@@ -11,9 +11,9 @@ import {
   getLogFileNames,
   JOURNAL_FORMAT,
 } from '@colonnade/audit-log';
+import { createBundledCli, type TestCli, writePrivateFile } from '../../../test/support/cli/harness.ts';
 import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { createBundledCli, type TestCli, writePrivateFile } from './support.ts';
 
 const skip = skipWithoutPrograms('python3');
 

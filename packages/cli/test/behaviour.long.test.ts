@@ -8,10 +8,15 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '../../../test/support/cli/harness.ts';
 import { findFreePort } from '../../../test/support/free-port.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from './support.ts';
 
 const root = { tgt_type: 'root' };
 

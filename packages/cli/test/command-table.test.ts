@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { AUDIT_KUBE_STEPS } from '../../../test/support/cli/audit-kube-steps.ts';
+import { splitWords } from '../../../test/support/cli/shell.ts';
 import { DEPLOY_COMMANDS } from '../src/host/deploy.ts';
 import { loadCommands } from '../src/index.ts';
 import { GLOBAL_OPTIONS, parseCommandLine } from '../src/terminal/command-line.ts';
 import { findLocalCompletions } from '../src/terminal/completion.ts';
-import { splitWords } from './shell.ts';
-import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
 import { EVENT_STEPS } from './steps/events.ts';

@@ -1,7 +1,7 @@
 import { after, before, describe } from 'node:test';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
 import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
-import { createBundledCli, getStackEnv, type TestCli, testSteps } from './support.ts';
 
 describe('bulk commands', () => {
   const resources = new AsyncDisposableStack();

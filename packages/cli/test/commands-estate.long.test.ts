@@ -1,9 +1,15 @@
 import { after, before, describe } from 'node:test';
-import { startOidcIssuer } from '../../../services/pillar-api/test/oidc-issuer.ts';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  testSteps,
+  writePrivateFile,
+} from '../../../test/support/cli/harness.ts';
+import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
 import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
-import { createBundledCli, getStackEnv, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 describe('estate commands', () => {
   const resources = new AsyncDisposableStack();

@@ -3,9 +3,15 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
+import {
+  createBundledCli,
+  getStackEnv,
+  MODES,
+  type TestCli,
+  testSteps,
+} from '../../../test/support/cli/harness.ts';
 import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
-import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 describe('history commands', () => {
   const resources = new AsyncDisposableStack();

@@ -3,10 +3,16 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
+import {
+  createBundledCli,
+  getStackEnv,
+  MODES,
+  type TestCli,
+  testSteps,
+} from '../../../test/support/cli/harness.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { HOOK_NAME, HOOK_STEPS } from './steps/hooks.ts';
-import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 const script = `#!/bin/sh
 # HOOK_KILL_TIMEOUT=9s

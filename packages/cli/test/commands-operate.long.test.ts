@@ -5,12 +5,6 @@ import { connectBus } from '@colonnade/bus';
 import { auditDeadSubject, auditSubject, encode, startCall, zDeadLetter } from '@colonnade/contracts';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { EVENT_STEPS } from './steps/events.ts';
-import { OPERATE_STEPS } from './steps/operate.ts';
 import {
   createBundledCli,
   getStackEnv,
@@ -18,7 +12,13 @@ import {
   type TestCli,
   testSteps,
   writePrivateFile,
-} from './support.ts';
+} from '../../../test/support/cli/harness.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { EVENT_STEPS } from './steps/events.ts';
+import { OPERATE_STEPS } from './steps/operate.ts';
 
 const skip = await skipWithoutMongo();
 

@@ -1,8 +1,8 @@
 import { after, before, describe } from 'node:test';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { testOutlines } from './outlines.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
-import { createBundledCli, getStackEnv, type TestCli, testSteps } from './support.ts';
 import { testTerminalOutput } from './terminal-output.ts';
 
 describe('pillar commands', () => {

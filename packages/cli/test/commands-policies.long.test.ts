@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import {
+  createBundledCli,
+  getStackEnv,
+  MODES,
+  type TestCli,
+  testSteps,
+} from '../../../test/support/cli/harness.ts';
+import { openShell, type Shell } from '../../../test/support/cli/shell.ts';
 import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
-import { openShell, type Shell } from './shell.ts';
 import { POLICY_STEPS } from './steps/policies.ts';
-import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 describe('commands for policies', () => {
   const resources = new AsyncDisposableStack();

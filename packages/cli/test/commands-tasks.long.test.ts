@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  testSteps,
+  writePrivateFile,
+} from '../../../test/support/cli/harness.ts';
+import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
 import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { runAsOnTerminal } from './in-process.ts';
 import { TASK_FILES, TASK_STEPS } from './steps/tasks.ts';
-import { createBundledCli, getStackEnv, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 describe('template and task commands', () => {
   const resources = new AsyncDisposableStack();

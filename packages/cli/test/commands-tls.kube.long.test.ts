@@ -5,7 +5,19 @@ import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
 import { createRoute } from '@colonnade/bus';
 import { tlsStatus } from '@colonnade/contracts';
-import { createTestCa } from '../../../services/tls-rotator/test/pki.ts';
+import {
+  createBundledCli,
+  type TestCli,
+  testSteps,
+  writePrivateFile,
+} from '../../../test/support/cli/harness.ts';
+import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { startHealthApi } from '../../../test/support/health.ts';
+import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { createTestCa } from '../../../test/support/pki.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
+import { skipWithout } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -13,16 +25,9 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from '../../../services/tls-rotator/test/support.ts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { startHealthApi } from '../../../test/support/health.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { skipWithout } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { TLS_STEPS } from './steps/tls.ts';
-import { createBundledCli, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 const skip = (await skipWithoutKube()) || (await skipWithout('nats'));
 

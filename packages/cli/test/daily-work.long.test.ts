@@ -6,11 +6,16 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { valueToYaml } from '@colonnade/value';
 import { generateByteExactFiles } from '../../../test/support/byte-exact-files.ts';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '../../../test/support/cli/harness.ts';
+import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
 import { startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { formatCsvLine } from '../src/terminal/csv.ts';
-import { runAsOnTerminal } from './in-process.ts';
-import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from './support.ts';
 
 const ESTATE = [
   { kind: 'collection', id: 'shop', name: '=Shops' },

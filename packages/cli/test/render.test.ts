@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
+import { createBundledCli } from '../../../test/support/cli/harness.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { createBundledCli } from './support.ts';
 
 const skip = skipWithoutPrograms('ssh-keygen');
 

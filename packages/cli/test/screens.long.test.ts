@@ -6,16 +6,16 @@ import { after, before, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { loadSample } from '@colonnade/embedded';
-import { areGenerationsIdle } from '../../../test/e2e/generations-idle.ts';
+import { getStackEnv, writePrivateFile } from '../../../test/support/cli/harness.ts';
+import { runAsOnTerminal, runInProcess } from '../../../test/support/cli/in-process.ts';
+import { areGenerationsIdle } from '../../../test/support/generations-idle.ts';
+import { installRelease, LAST_RELEASE } from '../../../test/support/releases.ts';
 import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import type { CommandContext } from '../../../test/support/terminal.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { installRelease, LAST_RELEASE } from '../../../test/upgrade/release.ts';
-import { runAsOnTerminal, runInProcess } from './in-process.ts';
 import { type ReplayProxy, startReplayProxy } from './replay-proxy.ts';
 import { SCREENS } from './screens.ts';
-import { getStackEnv, writePrivateFile } from './support.ts';
 
 const FILES = {
   'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"pin":{"type":"string"}}}',

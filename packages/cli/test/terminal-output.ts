@@ -4,11 +4,11 @@ import path from 'node:path';
 import { before, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { stringifyOrdered } from '@colonnade/value';
+import { type TestCli, writePrivateFile } from '../../../test/support/cli/harness.ts';
+import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
+import { splitWords } from '../../../test/support/cli/shell.ts';
 import { createEstateWriter, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { runAsOnTerminal } from './in-process.ts';
-import { splitWords } from './shell.ts';
-import { type TestCli, writePrivateFile } from './support.ts';
 
 const HOSTS = ['a', 'b', 'c', 'd'].map((letter) => `edge-${letter}`);
 

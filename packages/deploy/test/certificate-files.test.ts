@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { createTestCa, formatDaysFromNow } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestCa, formatDaysFromNow } from '../../../test/support/pki.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import {

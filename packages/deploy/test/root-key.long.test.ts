@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { parse, parseAllDocuments, stringify } from 'yaml';
-import { createTestCa } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestCa } from '../../../test/support/pki.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { createRecoveryKey, ROOT_KEY_RECIPES_DIR, runShellIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';

@@ -13,16 +13,16 @@ import {
   openMongoStore,
 } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
-import { formatDaysFromNow, loadTestCa } from '../../../services/tls-rotator/test/pki.ts';
 import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { putMaster, putMinion } from '../../../test/support/estate-store/harness.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
 import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { formatDaysFromNow, loadTestCa } from '../../../test/support/pki.ts';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { putMaster, putMinion } from './adapter-suite/harness.ts';
 
 const query = {
   since: undefined,

@@ -15,11 +15,11 @@ import {
 import { getProgramPath } from '@colonnade/service-kit/programs';
 import { type Db, MongoClient } from 'mongodb';
 import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { putMaster } from '../../../test/support/estate-store/harness.ts';
 import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { putMaster } from './adapter-suite/harness.ts';
 
 const ATLAS_ERROR = 8000;
 const BATCH = { mutations: [putMaster('m1')], events: [], by: 'ada', atMs: 1 };

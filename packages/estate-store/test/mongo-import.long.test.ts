@@ -8,9 +8,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, type ImportChange, openMongoStore } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
+import { putCollection, putMaster } from '../../../test/support/estate-store/harness.ts';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { putCollection, putMaster } from './adapter-suite/harness.ts';
 
 /** Applying an import is the only long transaction on MongoDB. These tests run it alongside other writes. */
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
+import { createPillar } from '../../../test/support/estate-store/harness.ts';
 import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
 import { openConnection } from '../src/mongo/connection.ts';
 import { countKeyUse } from '../src/mongo/key-use.ts';
-import { createPillar } from './adapter-suite/harness.ts';
 import { fakeSealedValue } from './adapter-suite/key-use.ts';
 
 const secret = (pid: string, kid: string, wrap = 'w0') => ({

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
+import * as h from '../../../test/support/estate-store/harness.ts';
 import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
-import * as h from './adapter-suite/harness.ts';
 
 const skip = await skipWithoutMongod();
 const TIMEOUT_MS = 60_000;

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { minionTarget } from '@colonnade/contracts';
 import { buildApiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { type Document, Long, MongoClient } from 'mongodb';
+import * as h from '../../../test/support/estate-store/harness.ts';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
-import * as h from './adapter-suite/harness.ts';
 import { listLeafStages, recordQueries } from './mongo-queries.ts';
 
 const WRITER = fileURLToPath(new URL('./suite-writer-mongo.ts', import.meta.url));

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
+import { PRELOADS } from '../../../test/support/estate-store/harness.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
-import { PRELOADS } from './adapter-suite/harness.ts';
 
 const WRITER = fileURLToPath(new URL('./suite-writer.ts', import.meta.url));
 

@@ -10,10 +10,10 @@ import {
   zCloudEvent,
 } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
+import { type PreparedSink, prepareSink, publishMany, readStream } from '../../../test/support/audit/sink.ts';
 import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type PreparedSink, prepareSink, publishMany, readStream } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 20_000 };
 const WEBHOOK_ENV = {

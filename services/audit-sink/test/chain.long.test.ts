@@ -13,8 +13,14 @@ import {
   parseRecord,
   verifyLog,
 } from '@colonnade/audit-log';
+import {
+  buildAuditEvent,
+  type PreparedSink,
+  prepareSink,
+  publishMany,
+  readIds,
+} from '../../../test/support/audit/sink.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildAuditEvent, type PreparedSink, prepareSink, publishMany, readIds } from './support.ts';
 
 describe('the hash chain', () => {
   let sink: PreparedSink;

@@ -2,9 +2,15 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { verifyLog } from '@colonnade/audit-log';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
+import {
+  buildAuditEvent,
+  type PreparedSink,
+  prepareSink,
+  publish,
+  readIds,
+} from '../../../test/support/audit/sink.ts';
 import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildAuditEvent, type PreparedSink, prepareSink, publish, readIds } from './support.ts';
 
 /** The minimum file size is 1 MB, so with this padding the log rotates every few hundred events. */
 const PADDING = 'p'.repeat(3000);

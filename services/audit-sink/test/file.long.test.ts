@@ -7,8 +7,6 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { findEvents, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, type AuditEvent, encode, zAuditEvent } from '@colonnade/contracts';
-import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   buildAuditEvent,
   type PreparedSink,
@@ -18,7 +16,9 @@ import {
   publishMany,
   readIds,
   readLines,
-} from './support.ts';
+} from '../../../test/support/audit/sink.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const fetchReadyStatus = async (running: { url: string }) => (await fetch(`${running.url}/readyz`)).status;
 let folders = 0;

@@ -4,9 +4,15 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { stringifyCanonical, type ValueObject } from '@colonnade/value';
-import { AUDIT_KUBE_STEPS } from '../../../packages/cli/test/steps/audit-kube.ts';
-import { createBundledCli, type TestCli, testSteps } from '../../../packages/cli/test/support.ts';
+import {
+  buildAuditEvent,
+  type PreparedSink,
+  prepareSink,
+  readLines,
+} from '../../../test/support/audit/sink.ts';
 import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { AUDIT_KUBE_STEPS } from '../../../test/support/cli/audit-kube-steps.ts';
+import { createBundledCli, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { findFreePort } from '../../../test/support/free-port.ts';
@@ -14,7 +20,6 @@ import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { createKubectlShell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { normalizeValue, parseLoosely } from '../src/ingest/parse-list.ts';
-import { buildAuditEvent, type PreparedSink, prepareSink, readLines } from './support.ts';
 
 /** Covers every level, and the stages of long-running requests. */
 const POLICY = `

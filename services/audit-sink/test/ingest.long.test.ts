@@ -3,9 +3,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import type { AuditEvent } from '@colonnade/contracts';
+import {
+  buildAuditEvent,
+  type PreparedSink,
+  prepareSink,
+  readIds,
+  readLines,
+} from '../../../test/support/audit/sink.ts';
 import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildAuditEvent, type PreparedSink, prepareSink, readIds, readLines } from './support.ts';
 
 const TOKEN = 'a-token-for-the-api-server';
 

@@ -5,6 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { getLogFileNames, parseHeader, parseRecord, verifyLog } from '@colonnade/audit-log';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
+import { prepareSink, publishMany, readIds } from '../../../test/support/audit/sink.ts';
 import type { WebhookBehavior } from '../../../test/support/fake-webhook.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -12,7 +13,6 @@ import { createFileBackend } from '../src/backends/file.ts';
 import { auditSinkJobs } from '../src/jobs.ts';
 import { createTelemetry } from '../src/telemetry.ts';
 import { type FlowSink, startEventFlow, startFlowSink } from './event-flow.ts';
-import { prepareSink, publishMany, readIds } from './support.ts';
 
 describe('while records flow', () => {
   let sink: FlowSink;

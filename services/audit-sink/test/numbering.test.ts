@@ -5,8 +5,15 @@ import { after, before, describe, test } from 'node:test';
 import { verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, type AuditEvent, decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
+import {
+  type PreparedSink,
+  prepareSink,
+  publishMany,
+  readIds,
+  readLines,
+  readStream,
+} from '../../../test/support/audit/sink.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type PreparedSink, prepareSink, publishMany, readIds, readLines, readStream } from './support.ts';
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
 

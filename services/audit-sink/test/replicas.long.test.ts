@@ -3,9 +3,15 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { type AuditEvent, auditFileConsumer, auditWebhookConsumer } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
+import {
+  buildAuditEvent,
+  type PreparedSink,
+  prepareSink,
+  publish,
+  readLines,
+} from '../../../test/support/audit/sink.ts';
 import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { buildAuditEvent, type PreparedSink, prepareSink, publish, readLines } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;

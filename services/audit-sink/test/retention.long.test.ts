@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { AUDIT_STREAM, type AuditEvent } from '@colonnade/contracts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   buildAuditEvent,
   type PreparedSink,
@@ -12,7 +9,10 @@ import {
   publishMany,
   readIds,
   readLines,
-} from './support.ts';
+} from '../../../test/support/audit/sink.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { soakTest } from '../../../test/support/soak-test.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const FAST_WEBHOOK_ENV = {
   AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '20',

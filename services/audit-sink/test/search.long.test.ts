@@ -10,6 +10,7 @@ import {
   type StretchCache,
 } from '@colonnade/audit-log';
 import { auditSearch, startCall } from '@colonnade/contracts';
+import { prepareSink, publishMany } from '../../../test/support/audit/sink.ts';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -21,7 +22,6 @@ import {
   type SearchableLog,
   seqToTimestamp,
 } from './searchable-log.ts';
-import { prepareSink, publishMany } from './support.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;
 const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };

@@ -5,13 +5,6 @@ import { afterEach, beforeEach, describe, test } from 'node:test';
 import { auditWebhookConsumer } from '@colonnade/contracts';
 import { toPlain, type Value } from '@colonnade/value';
 import {
-  startFakeWebhook,
-  type WebhookBehavior,
-  writeKubeconfig,
-} from '../../../test/support/fake-webhook.ts';
-import { disableRedelivery } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import {
   buildAuditEvent,
   type PreparedSink,
   prepareSink,
@@ -20,7 +13,14 @@ import {
   publishMany,
   readIds,
   readLines,
-} from './support.ts';
+} from '../../../test/support/audit/sink.ts';
+import {
+  startFakeWebhook,
+  type WebhookBehavior,
+  writeKubeconfig,
+} from '../../../test/support/fake-webhook.ts';
+import { disableRedelivery } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 /** Short delays, so that tests don't have to wait for the production defaults. */
 const FAST_WEBHOOK_ENV = {

@@ -5,8 +5,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { SignJWT } from 'jose';
-import { type OpenBao, startOpenBao } from '../../../test/bench/support/openbao.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
+import { type OpenBao, startOpenBao } from '../../../test/support/openbao.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import {
   changeSecureBootState,

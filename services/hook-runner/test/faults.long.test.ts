@@ -3,11 +3,11 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
+import { type PreparedRunner, prepareRunner } from '../../../test/support/hook-runner/harness.ts';
+import { isRunning } from '../../../test/support/hook-runner/hook-folder.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRunStore } from '../src/store/run-store.ts';
-import { isRunning } from './hooks-support.ts';
-import { type PreparedRunner, prepareRunner } from './support.ts';
 
 async function startProcess(prepared: PreparedRunner, name = 'runner'): Promise<ServiceProcess> {
   return await startService({

@@ -7,9 +7,9 @@ import {
   waitUntilBackInService,
   waitUntilOutOfService,
 } from '../../../test/support/faulty-host.ts';
+import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 test('a leader with a full disk hands over to the standby, and no hook runs twice', {
   skip: skipWithoutMount(),

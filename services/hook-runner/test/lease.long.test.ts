@@ -12,11 +12,11 @@ import {
   hooksGenerations,
   startCall,
 } from '@colonnade/contracts';
+import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { getPolicyFolders, POLICY_FILE } from '../src/generation/policy-folders.ts';
 import { readHistoryRows } from '../src/leadership/history-copy.ts';
 import { claimLease, readLease } from '../src/leadership/lease.ts';
-import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 const UNREADABLE =
   "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner";

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { createHookFolder } from '../../../test/support/hook-runner/hook-folder.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from '../src/run/list-hooks.ts';
 import { listHookFolders } from '../src/views/list-folders.ts';
 import { createRunnerVitals } from '../src/vitals.ts';
-import { createHookFolder } from './hooks-support.ts';
 
 test('a link to nothing fails an event that hooks can stop, and no other', async () => {
   await using hooks = await createHookFolder();

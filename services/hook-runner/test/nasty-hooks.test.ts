@@ -5,9 +5,14 @@ import { chmod, copyFile, readFile, stat, symlink, writeFile } from 'node:fs/pro
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import {
+  createHookFolder,
+  getOnlyResult,
+  isRunning,
+  type TestHookFolder,
+} from '../../../test/support/hook-runner/hook-folder.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import type { RunLedger } from '../src/run/run-hooks.ts';
-import { createHookFolder, getOnlyResult, isRunning, type TestHookFolder } from './hooks-support.ts';
 
 const shortTimeouts = { warnMs: 50, killMs: 300 };
 const fixture = path.join(import.meta.dirname, 'fixtures', 'run-folder.ts');

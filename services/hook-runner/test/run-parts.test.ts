@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { createHookFolder, type TestHookFolder } from '../../../test/support/hook-runner/hook-folder.ts';
 import { fc } from '../../../test/support/property.ts';
-import { createHookFolder, type TestHookFolder } from './hooks-support.ts';
 
 const CASE_COUNT = getCaseCount(150, 40);
 

@@ -13,9 +13,9 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
+import { type PreparedRunner, prepareRunner } from '../../../test/support/hook-runner/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { HOOK_EVENT_NAMES } from '../src/run/hook-events.ts';
-import { type PreparedRunner, prepareRunner } from './support.ts';
 
 const minion = {
   master: 'east',

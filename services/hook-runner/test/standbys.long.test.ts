@@ -3,11 +3,11 @@ import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { hookRunnerSubject, hooksHistory, serviceHooksConsumer, startCall } from '@colonnade/contracts';
-import { openProxyLink } from '../../../test/faults/link.ts';
+import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
+import { openProxyLink } from '../../../test/support/proxy-link.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { readProcessStartTime } from '../src/run/process.ts';
-import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 const LONG = { timeout: 600_000 };
 

@@ -6,7 +6,6 @@ import { after, before, describe, test } from 'node:test';
 import { type AuditEvent, OPERATIONS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { hashToken } from '../src/auth/api-token.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -14,7 +13,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { hashToken } from '../src/auth/api-token.ts';
 
 const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 type Role = (typeof ROLES)[number];

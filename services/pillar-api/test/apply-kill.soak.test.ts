@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 
 const PILLARS = 2000;
 const COMMIT = '1'.repeat(40);

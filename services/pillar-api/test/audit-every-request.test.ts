@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { type ApiWorld, readAuditRecords, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, readAuditRecords, startApiWorld } from './support.ts';
 
 describe('every HTTP request', () => {
   let world: ApiWorld;

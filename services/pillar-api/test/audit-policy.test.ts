@@ -3,9 +3,6 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { AUDIT_STREAM, auditSubject, decodeAuditMessage } from '@colonnade/contracts';
-import { findSecretLeaks } from '../../../test/support/secret-leaks.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   readAuditRecords,
@@ -14,7 +11,10 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { findSecretLeaks } from '../../../test/support/secret-leaks.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const POLICY = `
 apiVersion: audit.k8s.io/v1

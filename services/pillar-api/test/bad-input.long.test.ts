@@ -12,7 +12,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
 
 /** `row` describes what is wrong with the request. */
 type Case = {

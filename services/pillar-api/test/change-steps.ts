@@ -12,6 +12,12 @@ import {
 import type { ApiClient } from '@colonnade/embedded';
 import type { EstateStore } from '@colonnade/estate-store';
 import { getCaseCount, isSoakTest } from '../../../test/support/generated-cases.ts';
+import {
+  type ApiWorld,
+  readStream,
+  sendPlain,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
@@ -24,7 +30,6 @@ import {
   getMinionKey,
   type RoleRights,
 } from './change-model.ts';
-import { type ApiWorld, readStream, sendPlain, toPlainBody } from './support.ts';
 
 export const RIGHTS_BY_ROLE = {
   admin: { canReveal: () => true, canJoin: true },

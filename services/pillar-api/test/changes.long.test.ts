@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -8,7 +7,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 type Event = { name: string; id: string; data: { clock?: number; changed?: string[]; code?: string } };
 type Listener = AsyncDisposable & { events: Event[]; done: Promise<void>; auditId: string | null };

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,7 +10,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 
 const DEBIAN = { field: 'os.name', op: 'eq', value: 'Debian' };
 

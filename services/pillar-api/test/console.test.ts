@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();
 let world: ApiWorld;

@@ -4,7 +4,6 @@ import { createRoute } from '@colonnade/bus';
 import { ColonnadeError, eventSubject, mergerExplain } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
 import { parseValue, stringifyCanonical, stringifyOrdered } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -13,7 +12,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 describe('the estate over HTTP', () => {
   let world: ApiWorld;

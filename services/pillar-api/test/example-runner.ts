@@ -3,13 +3,13 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
+import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { fillPlaceholders } from '../src/openapi/build.ts';
 import type { ExampleStep } from './examples.ts';
-import { startOidcIssuer } from './oidc-issuer.ts';
-import { sendPlain, toPlainBody } from './support.ts';
 
 export type ExampleRunner = Awaited<ReturnType<typeof startExampleRunner>>;
 

@@ -3,8 +3,14 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { kmsRevokeIdentity, kmsSeal } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
+import {
+  type ApiWorld,
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const SECRET = 'fail-closed-secret';
 const MIB = 1024 * 1024;

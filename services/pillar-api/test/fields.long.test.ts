@@ -8,9 +8,9 @@ import {
   type FullRecords,
   readFullRecords,
   writeFullRecords,
-} from '../../../packages/estate-store/test/adapter-suite/full-records.ts';
-import { type ApiUser, IF_MATCH_ANY, sendOk } from './review-requests.ts';
-import { startApiWorld } from './support.ts';
+} from '../../../test/support/estate-store/full-records.ts';
+import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { type ApiUser, IF_MATCH_ANY, sendOk } from '../../../test/support/pillar-api/review-requests.ts';
 
 type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };
 

@@ -15,10 +15,15 @@ import { createApiClient } from '@colonnade/embedded';
 import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
 import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '../../../test/support/fuzz.ts';
 import { arbitraryEncMutants, type EncFields } from '../../../test/support/fuzz-enc.ts';
+import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { fc } from '../../../test/support/property.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { startOidcIssuer } from './oidc-issuer.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const SECRET = 'correct horse battery staple';
 const AUDIENCE = 'colonnade';

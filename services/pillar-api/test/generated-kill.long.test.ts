@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { BULK_MEDIA_TYPES, minionEnv } from '@colonnade/contracts';
 import { openEstateReader } from '@colonnade/estate-store';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
+import { sendPlain, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { sendPlain, startApiWorld } from './support.ts';
 
 const MINIONS = isSoakTest ? 10_000 : 800;
 

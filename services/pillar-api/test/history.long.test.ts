@@ -3,8 +3,6 @@ import { after, before, describe, test } from 'node:test';
 import { decode, LIMITS, zCloudEvent } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -13,7 +11,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 describe('the history of a pillar', () => {
   let world: ApiWorld;

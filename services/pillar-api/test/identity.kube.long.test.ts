@@ -9,10 +9,10 @@ import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { findFreePort } from '../../../test/support/free-port.ts';
 import { startKube } from '../../../test/support/kube.ts';
+import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { writeRsaKey } from '../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Starts a TLS proxy in front of pillar-api, because kube-apiserver fetches keys only over HTTPS. */
 async function startTlsProxy(

@@ -13,10 +13,6 @@ import {
   jwtVerify,
   SignJWT,
 } from 'jose';
-import { writeRsaKey } from '../../../test/support/rsa-key.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -24,7 +20,11 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { writeRsaKey } from '../../../test/support/rsa-key.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 
 const SECRET = 'correct horse battery staple';
 const SCHEMA = { type: 'object' };

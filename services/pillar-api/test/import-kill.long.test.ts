@@ -4,8 +4,13 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const PILLARS = getCaseCount(100_000);
 const CHUNK_LINES = 500;

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { EVENTS_STREAM } from '@colonnade/contracts';
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,7 +11,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 type Version = { name: string; version: number; kid: string; state: string; values: number; opens: boolean };
 type RewrapView = {

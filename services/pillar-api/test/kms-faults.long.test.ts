@@ -11,11 +11,16 @@ import {
 } from '@colonnade/contracts';
 import { openSqliteStore, type SealedRow } from '@colonnade/estate-store';
 import { type Value, valuesEqual } from '@colonnade/value';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { createKms, type Kms } from '../src/kms/kms.ts';
 import { rewrapRows } from '../src/secrets/rewrap/step.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type Fault = (items: Item[]) => Item[];
 type Item = { ok: boolean; result?: Record<string, unknown> };

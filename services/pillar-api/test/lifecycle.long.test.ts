@@ -5,8 +5,6 @@ import { after, before, describe, test } from 'node:test';
 import { decode, EVENTS_STREAM, LIMITS, zCloudEvent } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -16,7 +14,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 
 const FACTS = {
   hostname: 'web-1.example',

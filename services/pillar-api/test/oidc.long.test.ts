@@ -7,9 +7,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { zUserSub } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import type { JWK, JWTPayload } from 'jose';
+import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type OidcIssuer, startOidcIssuer } from './oidc-issuer.ts';
-import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const AUDIENCE = 'colonnade';
 const ROLES = [

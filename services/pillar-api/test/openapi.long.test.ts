@@ -16,13 +16,13 @@ import type { ApiClientResponse } from '@colonnade/embedded';
 import { stringifyCanonical, type Value } from '@colonnade/value';
 import { z } from 'zod';
 import { createSchemaChecker } from '../../../test/support/api-documents.ts';
+import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildInlineOpenApi, buildOpenApi } from '../src/openapi/build.ts';
 import { allRoutes } from '../src/routes/index.generated.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { type ExampleStep, listExampleSteps } from './examples.ts';
-import { sendPlain, toPlainBody } from './support.ts';
 
 test('the committed document matches the code, and every operation has exactly one route', async () => {
   const file = new URL('../openapi.generated.json', import.meta.url);

@@ -7,9 +7,9 @@ import { request } from 'node:http';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { runAsOnTerminal, runInProcess } from '../../../packages/cli/test/in-process.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { type OidcIssuer, startOidcIssuer } from './oidc-issuer.ts';
+import { runAsOnTerminal, runInProcess } from '../../../test/support/cli/in-process.ts';
+import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import {
   type ApiUser,
   acknowledge,
@@ -24,8 +24,8 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from './review-requests.ts';
-import { type ApiWorld, startApiWorld } from './support.ts';
+} from '../../../test/support/pillar-api/review-requests.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 
 const PUBLIC_URL = 'https://pillars.example';
 const VERIFIER = randomBytes(32).toString('base64url');

@@ -2,11 +2,11 @@
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
+import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import { type ChangeTestContext, checkRandomChanges } from './change-steps.ts';
 import { serveFakeHooks } from './deletion-hooks.ts';
 import { inProcess } from './in-process.ts';
 import { checkProtectedChanges } from './protected-steps.ts';
-import { startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();
 let context: ChangeTestContext;

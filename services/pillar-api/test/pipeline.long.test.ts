@@ -4,12 +4,6 @@ import { after, before, describe, test } from 'node:test';
 import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade/contracts';
 import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { toRecordChange } from '../src/bulk/planned-record.ts';
-import { toAuditChange } from '../src/estate/audit-changes.ts';
-import type { EntryPoint } from '../src/estate/pipeline-types.ts';
-import { isCheckEnforced } from '../src/pipeline/entry-points.ts';
-import { serveFakeHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -18,7 +12,13 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { toRecordChange } from '../src/bulk/planned-record.ts';
+import { toAuditChange } from '../src/estate/audit-changes.ts';
+import type { EntryPoint } from '../src/estate/pipeline-types.ts';
+import { isCheckEnforced } from '../src/pipeline/entry-points.ts';
+import { serveFakeHooks } from './deletion-hooks.ts';
 
 type Row = Record<string, unknown>;
 

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { createRoute } from '@colonnade/bus';
 import { AUDIT_STREAM, ColonnadeError, mergerExplain, type PastMemberships } from '@colonnade/contracts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,7 +10,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 
 const PLAIN = 'plain as day';
 const SECRET = 'correct horse battery staple';

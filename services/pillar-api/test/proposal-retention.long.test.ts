@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
+import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { buildProposalWrite, endProposal, newProposalId } from '../src/approvals/proposal.ts';
 import { parseProposal } from '../src/estate/stored-proposals.ts';
 import { inProcess } from './in-process.ts';
-import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 

@@ -2,8 +2,13 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { BULK_MEDIA_TYPES, LIMITS, type ProposalPlan, type ProposalView } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type Row = Record<string, unknown>;
 

@@ -1,6 +1,7 @@
 // Runs the random changes of change-steps.ts against a protected minion.
 import assert from 'node:assert/strict';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { fc } from '../../../test/support/property.ts';
 import { createSecretLeakCheck, findTouchedMinions } from './change-model.ts';
 import {
@@ -13,7 +14,6 @@ import {
   createScenario,
   RIGHTS_BY_ROLE,
 } from './change-steps.ts';
-import { sendPlain, toPlainBody } from './support.ts';
 
 const MODES = ['route', 'force', 'import', 'proposal', 'approval', 'emergency'] as const;
 

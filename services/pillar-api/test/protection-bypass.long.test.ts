@@ -6,9 +6,9 @@ import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { buildStoreEnv, startTestMongo } from '../../../test/support/mongo.ts';
+import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { type ExampleStep, listExampleSteps } from './examples.ts';
-import { sendPlain, toPlainBody } from './support.ts';
 
 const REASON = { 'colonnade-reason': 'Testing' };
 const PROTECTION = { collection: null, approvers: ['lead'] };

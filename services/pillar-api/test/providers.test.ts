@@ -4,8 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { zSignInSettings } from '@colonnade/contracts';
 import { createSignInCheck } from '@colonnade/identity';
+import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
 import { createRelyingParty } from '../src/auth/relying-party.ts';
-import { startOidcIssuer } from './oidc-issuer.ts';
 
 const GROUP = 'example.com';
 /** Each provider's claims in the ID token and at UserInfo, and the name that the person should get. */

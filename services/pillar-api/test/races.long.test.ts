@@ -11,7 +11,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
 
 const ROUNDS = getCaseCount(1000);
 

@@ -8,6 +8,7 @@ import {
   kmsFields,
   startCall,
 } from '@colonnade/contracts';
+import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import {
   type ApiUser,
   apply,
@@ -18,8 +19,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from './review-requests.ts';
-import { type ApiWorld, startApiWorld } from './support.ts';
+} from '../../../test/support/pillar-api/review-requests.ts';
 
 let world: ApiWorld;
 let admin: ApiUser;

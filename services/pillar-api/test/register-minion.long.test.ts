@@ -3,8 +3,6 @@ import { after, before, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, estateRegisterMinion, startCall, zCloudEvent } from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   readAuditRecords,
@@ -12,7 +10,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { inProcess } from './in-process.ts';
 
 describe('a merger registers a new minion', () => {
   let world: ApiWorld;

@@ -9,12 +9,18 @@ import type { ServiceProcess } from '@colonnade/embedded';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
+import {
+  type ApiWorld,
+  readStream,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createOutboxRelay, RELAY_RATE_LIMIT } from '../src/estate/outbox-relay.ts';
 import { defineLeases, estateJobs, type JobDeps } from '../src/jobs.ts';
-import { type ApiWorld, readStream, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type RelayBus = Pick<Bus, 'publishDurable' | 'publishBatch' | 'isConnected'>;
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
+import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import {
   type ApiUser,
   apply,
@@ -11,8 +12,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from './review-requests.ts';
-import { type ApiWorld, startApiWorld } from './support.ts';
+} from '../../../test/support/pillar-api/review-requests.ts';
 
 export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;

@@ -3,8 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, parseValue, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
 import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Exporting an estate and importing it into an empty one must reproduce the estate, on every store. */
 

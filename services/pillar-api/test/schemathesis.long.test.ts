@@ -7,10 +7,10 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { OPERATIONS } from '@colonnade/contracts';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
+import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
 import { ensureVenv } from '../../../test/support/python.ts';
 import { enrollMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
 import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { sendPlain, toPlainBody } from './support.ts';
 
 /** Pinned, because other versions generate different requests. */
 const SCHEMATHESIS = 'schemathesis==4.32.5';

@@ -9,7 +9,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
 
 /** A marker that appears in everything the scoped user must not see. */
 const OUTSIDE = 'outsider';

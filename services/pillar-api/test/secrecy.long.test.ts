@@ -3,8 +3,6 @@ import { after, before, describe, test } from 'node:test';
 import { decode, zCloudEvent } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -14,7 +12,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 describe('converting between plain and secret', () => {
   let world: ApiWorld;

@@ -21,10 +21,6 @@ import {
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { listRefusedEvents } from '../src/service-events/refused-events.ts';
-import { createStreamCapacity } from '../src/service-events/stream-capacity.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -33,7 +29,11 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { listRefusedEvents } from '../src/service-events/refused-events.ts';
+import { createStreamCapacity } from '../src/service-events/stream-capacity.ts';
 
 const MIB = 1024 * 1024;
 const CANARY = 'canary-4711';

@@ -18,11 +18,7 @@ import {
 import { type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import type { JWTPayload } from 'jose';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { createGrantSigner } from '../src/auth/authenticate.ts';
-import { sweepSignIns } from '../src/identity/sign-ins.ts';
-import { startOidcIssuer } from './oidc-issuer.ts';
+import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
 import {
   assertProblem,
   readAuditRecords,
@@ -30,7 +26,11 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { createGrantSigner } from '../src/auth/authenticate.ts';
+import { sweepSignIns } from '../src/identity/sign-ins.ts';
 
 const PUBLIC_URL = 'https://pillars.example';
 const VERIFIER = randomBytes(32).toString('base64url');

@@ -3,9 +3,15 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import {
+  type ApiWorld,
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../../test/support/pillar-api/harness.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const FILE_SUFFIXES = ['', '-wal', '-shm'];
 

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { EVENTS_STREAM, TASK_STATES_STREAM } from '@colonnade/contracts';
 import type { ApiClient, ApiClientResponse } from '@colonnade/embedded';
-import { readStreamInfo } from '../../../test/faults/checks/streams.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
@@ -13,7 +11,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from './support.ts';
+} from '../../../test/support/pillar-api/harness.ts';
+import { readStreamInfo } from '../../../test/support/streams.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const SECRET = 'correct horse battery staple';
 const SCHEMA = {

@@ -3,8 +3,13 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
+import {
+  type ApiWorld,
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+} from '../../../test/support/pillar-api/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, sendPlain, startApiWorld } from './support.ts';
 
 describe('an API token that the store fails to save', () => {
   let world: ApiWorld;

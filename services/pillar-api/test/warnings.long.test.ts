@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import {
   type ApiUser,
   createToken,
@@ -11,8 +11,8 @@ import {
   IF_MATCH_ANY,
   type JsonRow,
   sendOk,
-} from './review-requests.ts';
-import { startApiWorld } from './support.ts';
+} from '../../../test/support/pillar-api/review-requests.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

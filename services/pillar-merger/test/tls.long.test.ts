@@ -5,9 +5,9 @@ import { after, before, test } from 'node:test';
 import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { findFreePort } from '../../../test/support/free-port.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
+import { formatDaysFromNow, loadTestCa } from '../../../test/support/pki.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { formatDaysFromNow, loadTestCa } from '../../tls-rotator/test/pki.ts';
 import {
   type MergerTestWorld,
   rootTarget,

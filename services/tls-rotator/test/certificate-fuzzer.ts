@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { runTool } from '../../../test/support/pki.ts';
 import { DerReader, TAG } from '../src/rules/go-x509/der.ts';
-import { runTool } from './pki.ts';
 
 type PickRandom = <T>(items: readonly T[]) => T;
 /** An ASN.1 element. With `isPadded`, its length takes more bytes than DER allows. */

@@ -9,9 +9,9 @@ import { findFreePort } from '../../../test/support/free-port.ts';
 import { buildImage, skipWithoutImage } from '../../../test/support/image.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { createKubectlShell, type KubectlShell } from '../../../test/support/kubectl.ts';
+import { createTestCa } from '../../../test/support/pki.ts';
+import { createClusterAdmin } from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createTestCa } from './pki.ts';
-import { createClusterAdmin } from './support.ts';
 
 const COLONNADE = `${process.execPath} packages/cli/src/main.ts`;
 const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 500 };

@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { runTool } from '../../../test/support/pki.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { checkHostKey, parseKnownHosts } from '../src/ssh/known-hosts.ts';
-import { runTool } from './pki.ts';
 
 const SSHD = '/usr/sbin/sshd';
 const KEYGEN = 'ssh-keygen';

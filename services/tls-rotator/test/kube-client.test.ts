@@ -5,10 +5,10 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { test } from 'node:test';
+import { createTestCa } from '../../../test/support/pki.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createKubeClient } from '../src/kube/client.ts';
-import { createTestCa } from './pki.ts';
 
 const skip = skipWithoutPrograms('openssl');
 

@@ -5,7 +5,7 @@ import { findNatsServer, startNats } from '@colonnade/embedded/servers';
 import { getCliPath } from '../../../test/support/bundles.ts';
 import { startTcpBalancer } from '../../../test/support/kube-nodes/balancer.ts';
 import type { KubeadmCluster } from '../../../test/support/kubeadm/cluster.ts';
-import { createTestCa } from './pki.ts';
+import { createTestCa } from '../../../test/support/pki.ts';
 
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator', import.meta.url);
 const COLONNADE = `${process.execPath} ${getCliPath()}`;

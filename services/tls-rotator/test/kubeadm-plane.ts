@@ -7,18 +7,22 @@ import { startNetwork } from '../../../test/support/kube-nodes/network.ts';
 import { type KubeadmCluster, startKubeadm } from '../../../test/support/kubeadm/cluster.ts';
 import type { ApiServerSetup } from '../../../test/support/kubeadm/kubeadm.ts';
 import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
-import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
+import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/tls-issuer.ts';
+import { createTestCa, type TestCa } from '../../../test/support/pki.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   buildAuthenticationConfig,
   CONFIG_PATH,
   type SourceSecretData,
   startFakeIngress,
-} from './control-plane.ts';
+} from '../../../test/support/tls-rotator/control-plane.ts';
+import {
+  type ClusterAdmin,
+  createClusterAdmin,
+  type Json,
+} from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { type InstalledRotator, installRotator } from './kubeadm-install.ts';
-import { createTestCa, type TestCa } from './pki.ts';
-import { type ClusterAdmin, createClusterAdmin, type Json } from './support.ts';
 
 export const CA_PATH = '/etc/kubernetes/pki/ingress-ca.crt';
 export const MANIFEST_PATH = '/etc/kubernetes/manifests/kube-apiserver.yaml';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
 import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import type { SourceSecretData } from '../../../test/support/tls-rotator/control-plane.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import type { SourceSecretData } from './control-plane.ts';
 import {
   CA_PATH,
   type KubeadmPlane,

@@ -6,17 +6,17 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { PLAIN_USER } from '../../../test/support/kube-nodes/node-files.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
+import { runTool } from '../../../test/support/pki.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { ingressTlsPath } from '../src/kube/client.ts';
 import {
   type ControlPlane,
   type SourceSecretData,
   startControlPlane,
   waitUntilRotated,
-} from './control-plane.ts';
-import { runTool } from './pki.ts';
-import { type Json, startRotator, type TestRotator } from './support.ts';
+} from '../../../test/support/tls-rotator/control-plane.ts';
+import { type Json, startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { ingressTlsPath } from '../src/kube/client.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';

@@ -6,9 +6,9 @@ import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { type ControlPlane, startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
+import { type RotatorProcess, startRotatorProcess } from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ControlPlane, startControlPlane } from './control-plane.ts';
-import { type RotatorProcess, startRotatorProcess } from './support.ts';
 
 const SEED = 7;
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };

@@ -6,10 +6,10 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { createKubectlShell } from '../../../test/support/kubectl.ts';
+import { runTool } from '../../../test/support/pki.ts';
+import { type ControlPlane, startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
+import { startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ControlPlane, startControlPlane } from './control-plane.ts';
-import { runTool } from './pki.ts';
-import { startRotator, type TestRotator } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 

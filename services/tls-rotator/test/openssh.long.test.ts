@@ -10,6 +10,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { findFreePort } from '../../../test/support/free-port.ts';
+import { createTestCa, runTool } from '../../../test/support/pki.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inspectApiServer } from '../src/nodes/api-server.ts';
@@ -17,7 +18,6 @@ import { connectSsh } from '../src/ssh/connect.ts';
 import type { SshTarget } from '../src/ssh/connection.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 import { connectOpenSsh } from '../src/ssh/openssh.ts';
-import { createTestCa, runTool } from './pki.ts';
 
 const SSHD = '/usr/sbin/sshd';
 const HOST = '127.0.0.1';

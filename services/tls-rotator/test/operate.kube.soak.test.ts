@@ -8,9 +8,7 @@ import { createSecureContext, createServer } from 'node:tls';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { createKubectlShell, type KubectlShell } from '../../../test/support/kubectl.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { createTestCa, getFingerprint, type IssuedCertificate } from './pki.ts';
-import { createSourceKinds } from './source-kinds.ts';
+import { createTestCa, getFingerprint, type IssuedCertificate } from '../../../test/support/pki.ts';
 import {
   type ClusterAdmin,
   callOrThrow,
@@ -19,7 +17,9 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from './support.ts';
+} from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { createSourceKinds } from './source-kinds.ts';
 
 const WAIT_OPTIONS = { limitMs: 60_000, everyMs: 100 };
 const SPEC = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };

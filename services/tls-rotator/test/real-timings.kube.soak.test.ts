@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
+import { startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
+import { startRotator } from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { startControlPlane } from './control-plane.ts';
-import { startRotator } from './support.ts';
 
 describe('a rotation with the timings of a real cluster', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),

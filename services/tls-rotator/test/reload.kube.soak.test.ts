@@ -5,7 +5,6 @@ import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   CONFIG_PATH,
   type ControlPlane,
@@ -13,8 +12,9 @@ import {
   startControlPlane,
   waitUntilFreshTokensAccepted,
   waitUntilRotated,
-} from './control-plane.ts';
-import { startRotator, type TestRotator } from './support.ts';
+} from '../../../test/support/tls-rotator/control-plane.ts';
+import { startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 200 };
 const METRICS_ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/colonnade-tls-rotator-reload';

@@ -5,7 +5,17 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { createTestCa } from '../../../test/support/pki.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import {
+  applyManifests,
+  type ClusterAdmin,
+  createClusterAdmin,
+  startRotator,
+  type TestRotator,
+  writeKubeconfig,
+  writeRestrictedKubeconfig,
+} from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   createKubeClient,
@@ -15,16 +25,6 @@ import {
   secretPath,
 } from '../src/kube/client.ts';
 import { toTargetView, writeTarget } from '../src/secrets/write-target.ts';
-import { createTestCa } from './pki.ts';
-import {
-  applyManifests,
-  type ClusterAdmin,
-  createClusterAdmin,
-  startRotator,
-  type TestRotator,
-  writeKubeconfig,
-  writeRestrictedKubeconfig,
-} from './support.ts';
 
 const POLICY = `apiVersion: audit.k8s.io/v1
 kind: Policy

@@ -5,18 +5,18 @@ import { after, before, describe, test } from 'node:test';
 import { getCliPath } from '../../../test/support/bundles.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
+import { getFingerprint } from '../../../test/support/pki.ts';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { runInPipe } from '../../../test/support/terminal.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ControlPlane,
   rotateTo,
   type SourceSecretData,
   startControlPlane,
   waitUntilFreshTokensAccepted,
-} from './control-plane.ts';
-import { getFingerprint } from './pki.ts';
-import { startRotator } from './support.ts';
+} from '../../../test/support/tls-rotator/control-plane.ts';
+import { startRotator } from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const CLI = getCliPath();
 const WAIT_OPTIONS = { limitMs: 240_000, everyMs: 200 };

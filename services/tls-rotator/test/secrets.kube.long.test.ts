@@ -2,9 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
+import { createTestCa, getFingerprint, type TestCa } from '../../../test/support/pki.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { createTestCa, getFingerprint, type TestCa } from './pki.ts';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -13,7 +12,8 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from './support.ts';
+} from '../../../test/support/tls-rotator/harness.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 

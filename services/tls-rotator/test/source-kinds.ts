@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { createTestCa, type IssuedCertificate } from './pki.ts';
+import { createTestCa, type IssuedCertificate } from '../../../test/support/pki.ts';
 
 type SourceKind = { texts: Record<string, string>; leaf: string; type: string };
 

@@ -7,10 +7,14 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { findFreePort } from '../../../test/support/free-port.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import {
+  callOrThrow,
+  createClusterAdmin,
+  writeKubeconfig,
+} from '../../../test/support/tls-rotator/harness.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createKubeClient, type KubeClient } from '../src/kube/client.ts';
 import { type Reflector, startReflector } from '../src/kube/reflector.ts';
-import { callOrThrow, createClusterAdmin, writeKubeconfig } from './support.ts';
 
 /** A proxy to the API server that can go silent, keeping connections open but forwarding nothing. */
 async function startSilenceableProxy(

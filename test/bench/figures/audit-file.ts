@@ -4,7 +4,7 @@ import path from 'node:path';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { buildAuditEvent, prepareSink, publish } from '../../../services/audit-sink/test/support.ts';
+import { buildAuditEvent, prepareSink, publish } from '../../support/audit/sink.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { auditSubject, startCall } from '@colonnade/contracts';
-import { startApp } from '../../../packages/audit/test/support.ts';
+import { startApp } from '../../support/audit/app.ts';
 import { startRealBus } from '../../support/real-bus.ts';
 import type { BenchFigure } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';

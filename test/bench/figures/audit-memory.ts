@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startService } from '@colonnade/embedded';
-import { buildAuditEvent, publish } from '../../../services/audit-sink/test/support.ts';
+import { buildAuditEvent, publish } from '../../support/audit/sink.ts';
 import { findFreePort } from '../../support/free-port.ts';
 import { startRealBus } from '../../support/real-bus.ts';
 import { tempDir } from '../../support/temp.ts';

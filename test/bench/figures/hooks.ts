@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { openRunStore } from '../../../services/hook-runner/src/store/run-store.ts';
-import { createHookFolder } from '../../../services/hook-runner/test/hooks-support.ts';
+import { createHookFolder } from '../../support/hook-runner/hook-folder.ts';
 import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import { startOpenBao } from '../../support/openbao.ts';
 import { decryptEnvelope, encryptEnvelope, parseKek } from '../baseline/envelope.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, measureSyncRate, runLoad, type Spread } from '../measure.ts';
 import { BENCH_MINION, startBenchStack } from '../support/bench-stack.ts';
 import { prepareDecryption, SECRET } from '../support/decryption.ts';
-import { startOpenBao } from '../support/openbao.ts';
 
 const CONCURRENCY = 16;
 /** The batch sizes of a typical merge and of a large one. */

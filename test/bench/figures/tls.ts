@@ -13,9 +13,9 @@ import {
   type TargetView,
   toTargetView,
 } from '../../../services/tls-rotator/src/secrets/write-target.ts';
-import { writeKubeconfig } from '../../../services/tls-rotator/test/support.ts';
 import { startKube } from '../../support/kube.ts';
 import { tempDir } from '../../support/temp.ts';
+import { writeKubeconfig } from '../../support/tls-rotator/harness.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials } from '../measure.ts';
 

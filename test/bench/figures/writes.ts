@@ -3,6 +3,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
+import { startOpenBao } from '../../support/openbao.ts';
 import { startTestNats } from '../../support/servers.ts';
 import { createEstateWriter } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
@@ -11,7 +12,6 @@ import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
 import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../support/bench-stack.ts';
 import { withCpuTime } from '../support/cpu-time.ts';
 import { fillHistory, OLD_VERSIONS } from '../support/fill-history.ts';
-import { startOpenBao } from '../support/openbao.ts';
 
 const BASELINE_LABEL = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
 const BAO_LABEL = "OpenBao's KV version 2, with Raft and a file audit";

@@ -3,7 +3,7 @@ import { type IncomingMessage, request } from 'node:http';
 import type { Stack } from '@colonnade/embedded';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { createExchangeTestClient, type EnrolledHost } from '../../events/exchange-client.ts';
+import { createExchangeTestClient, type EnrolledHost } from '../../support/exchange-client.ts';
 import { startTestNats } from '../../support/servers.ts';
 import { startTestStack, type TestStack } from '../../support/stack.ts';
 import { createArrivalTracker } from './arrivals.ts';

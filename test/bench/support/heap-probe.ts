@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
-import { eventually } from '../../events/eventually.ts';
+import { eventually } from '../../support/eventually.ts';
 import { tempDir } from '../../support/temp.ts';
 
 const PRELOAD = new URL('../../fixtures/report-heap.ts', import.meta.url).href;

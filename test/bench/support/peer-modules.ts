@@ -5,10 +5,10 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
 import { generateDatabaseName } from '../../support/mongo.ts';
+import { startOpenBao } from '../../support/openbao.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
 import { startTestRedis } from '../../support/servers.ts';
 import { createGpgKey } from './gpg.ts';
-import { startOpenBao } from './openbao.ts';
 
 const run = promisify(execFile);
 const SECRETS = 5;

@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
 import { runShellIn } from '../../support/protectors.ts';
-import { LAST_RELEASE } from '../../upgrade/release.ts';
+import { LAST_RELEASE } from '../../support/releases.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { buildColonnadeImage } from './image.ts';

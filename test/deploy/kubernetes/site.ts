@@ -2,8 +2,8 @@
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { installFromConda } from '../../support/conda.ts';
+import { installRelease } from '../../support/releases.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { installRelease } from '../../upgrade/release.ts';
 import { checkout, createOperator, type Operator } from '../operator.ts';
 import { ADDRESS_LABEL } from './cloud-provider.ts';
 import type { Cluster } from './cluster.ts';

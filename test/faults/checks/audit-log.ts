@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { listLogParts, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
+import { readAnchors, readStreamInfo } from '../../support/streams.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type RunHistory, recordViolation } from '../history.ts';
-import { readAnchors, readStreamInfo } from './streams.ts';
 
 const DRAIN_TIMEOUT_MS = 60_000;
 

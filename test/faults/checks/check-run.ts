@@ -1,4 +1,5 @@
 import { scanFolderForSecrets } from '../../support/secret-leaks.ts';
+import { readEvents, type StreamedEvent } from '../../support/streams.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type RunHistory, recordViolation } from '../history.ts';
 import type { ObservedSystem } from '../system.ts';
@@ -7,7 +8,6 @@ import { type GroundTruth, readGroundTruth } from './ground-truth.ts';
 import { checkHealth } from './health.ts';
 import { checkLinearizability } from './linearizability.ts';
 import { checkMerges } from './merges.ts';
-import { readEvents, type StreamedEvent } from './streams.ts';
 import { checkEvents, checkWrites } from './writes.ts';
 
 const RELAY_TIMEOUT_MS = 30_000;

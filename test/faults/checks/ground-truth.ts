@@ -1,5 +1,6 @@
 import type { ApiClient } from '@colonnade/embedded';
 import { fromPlain, type Value } from '@colonnade/value';
+import type { StreamedEvent } from '../../support/streams.ts';
 import { ABSENT, type RunHistory, recordViolation, type ValueId } from '../history.ts';
 import {
   FIXED_INITIAL_VALUE,
@@ -8,7 +9,6 @@ import {
   ROAMER_COLLECTIONS,
   ROAMING_MINION,
 } from '../workload/estate.ts';
-import type { StreamedEvent } from './streams.ts';
 
 /** Marks a secret whose value no client reported. */
 export const UNKNOWN_SECRET = '?';

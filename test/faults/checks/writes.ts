@@ -1,6 +1,6 @@
+import type { StreamedEvent } from '../../support/streams.ts';
 import { ABSENT, type RegisterOperation, type RunHistory, recordViolation } from '../history.ts';
 import type { GroundTruth, RegisterVersion } from './ground-truth.ts';
-import type { StreamedEvent } from './streams.ts';
 
 /** Checks that every acknowledged write was stored exactly once and unchanged, and that no refused write was stored. */
 export function checkWrites(history: RunHistory, truth: GroundTruth): void {

@@ -13,12 +13,12 @@ import {
 import { type RunningServer, runCommand } from '@colonnade/embedded/servers';
 import { createFaultyHost } from '../../support/faulty-host.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
+import { openProxyLink, type ProxyLink } from '../../support/proxy-link.ts';
 import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
 import { REPO_ROOT } from '../../support/repo-root.ts';
 import { mountSmallDisk, skipWithoutMount } from '../../support/small-disk.ts';
 import { tempDir } from '../../support/temp.ts';
-import { openProxyLink, type ProxyLink } from '../link.ts';
 import { addObserverUser, connectNatsObserver } from '../nats-observer.ts';
 import { ELECTION_TIMEOUT_MS, type FindLeader, type SystemUnderTest } from '../system.ts';
 import { createPublisher } from '../workload/background-clients.ts';

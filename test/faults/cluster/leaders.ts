@@ -3,7 +3,7 @@ import type { RunningServer } from '@colonnade/embedded/servers';
 import { Redis } from 'ioredis';
 import type { NatsCluster } from '../../support/nats-cluster.ts';
 import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
-import { readStreamInfo } from '../checks/streams.ts';
+import { readStreamInfo } from '../../support/streams.ts';
 import { connectNatsObserver } from '../nats-observer.ts';
 
 /** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting `excludedServer`. */

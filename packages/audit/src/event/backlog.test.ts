@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createRecordingTelemetry } from '../../../../test/support/audit/app.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { createRecordingTelemetry } from '../../test/support.ts';
 import { createAuditBacklog } from './backlog.ts';
 import type { AuditBatch } from './batcher.ts';
 

@@ -1,4 +1,4 @@
-import type { CliStep } from '../support.ts';
+import type { CliStep } from '../../../../test/support/cli/harness.ts';
 
 /** Steps that query tls-rotator. They need one working IngressTLS and one paused one. */
 export const TLS_STEPS: readonly CliStep[] = [

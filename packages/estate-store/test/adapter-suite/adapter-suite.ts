@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { describe } from 'node:test';
-import type { CreateHarness } from './harness.ts';
+import type { CreateHarness } from '../../../../test/support/estate-store/harness.ts';
 
-export type { CreateHarness, EstateHarness } from './harness.ts';
+export type { CreateHarness, EstateHarness } from '../../../../test/support/estate-store/harness.ts';
 
 const fileNames = readdirSync(import.meta.dirname).filter((name) => name !== 'adapter-suite.ts');
 const modules: Record<string, (createHarness: CreateHarness) => void>[] = await Promise.all(

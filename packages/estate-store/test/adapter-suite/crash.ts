@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import type { Clock, EstateReader, EstateStore } from '@colonnade/estate-store';
 import { toPlain } from '@colonnade/value';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 import { getLeftCounter, getRightCounter, LANES, prepareLanes, stepEnv, stepPid } from './crash-writer.ts';
-import * as h from './harness.ts';
 
 const KILLS = 6;
 

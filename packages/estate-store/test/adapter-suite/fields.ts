@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Mutation, requireAllFields } from '@colonnade/estate-store';
-import { FULL_RECORDS, readFullRecords, writeFullRecords } from './full-records.ts';
-import * as h from './harness.ts';
+import {
+  FULL_RECORDS,
+  readFullRecords,
+  writeFullRecords,
+} from '../../../../test/support/estate-store/full-records.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 export function testFields(create: h.CreateHarness): void {
   test('keeps every field of every record, even when another part of it is rewritten', async () => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { minionTarget, type ResolvedTarget, rootTarget } from '@colonnade/contracts';
 import type { EstateStore, Mutation, PillarVersion } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const move = (
   pid: string,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SavedResponseDraft, WriteBatch } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const LEASE_NAME = 'relay';
 const TTL_MS = 60_000;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const SEALED = fromPlain({ $enc: 'sealed' });
 

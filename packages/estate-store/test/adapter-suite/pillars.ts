@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 export function testPillars(create: h.CreateHarness): void {
   test('a pillar is created, updated and deleted, and each step is a version', async () => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 /** Every kind of refusal. Each is sent after a mutation that would succeed on its own. */
 const REFUSALS: readonly (readonly [ErrorCode, string, Mutation])[] = [

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
-import * as h from './harness.ts';
+import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const TYPES = parseValue('[{"type":"order.placed","schema":{"$ref":"#/$defs/a","maximum":1.0}}]');
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { parseValue, type Value, valuesIdentical } from '@colonnade/value';
-import { arbitraryValue } from '../../../../packages/value/test/arbitrary-value.ts';
+import { arbitraryValue } from '../../../../test/support/arbitrary-value.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { diffValues } from './diff.ts';
 

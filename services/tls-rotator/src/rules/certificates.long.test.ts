@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
-import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import {
   createExpiringCa,
   createTestCa,
   type IssuedCertificate,
   runTool,
   type TestCa,
-} from '../../test/pki.ts';
+} from '../../../../test/support/pki.ts';
+import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { hasAllCertificates, joinBundles } from './ca-bundles.ts';
 import { checkSource, type SourceMaterial } from './certificates.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '../../test/model-node.ts';
+import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '../../../../test/support/tls-rotator/model-node.ts';
 import { addStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
 import type { NodeJournal } from './node-facts.ts';
 import { chooseNextAction, type NodePlan } from './node-state-machine.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { createTestCa } from '../../../../test/support/pki.ts';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
-import { createTestCa } from '../../test/pki.ts';
 import { buildNodeBundle, canDropOldCas, getOldCaDropTimeMs, type TrustFacts } from './rollout.ts';
 
 const skip = skipWithoutPrograms('openssl');

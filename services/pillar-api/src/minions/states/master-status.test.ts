@@ -3,11 +3,7 @@ import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, type MasterStatus } from '@colonnade/contracts';
 import { openSqliteStore, parseMasterHosts } from '@colonnade/estate-store';
-import {
-  putMaster,
-  putMinion,
-  writeTick,
-} from '../../../../../packages/estate-store/test/adapter-suite/harness.ts';
+import { putMaster, putMinion, writeTick } from '../../../../../test/support/estate-store/harness.ts';
 import { tempDir } from '../../../../../test/support/temp.ts';
 import type { HealthEvidence } from '../../health/evidence.ts';
 import { unlistedKeysCheck } from '../../health/unlisted-keys.ts';

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
-import { REPO_ROOT } from '../support/repo-root.ts';
+import { REPO_ROOT } from './repo-root.ts';
 
 /** The commits of the releases from which an upgrade must work. */
 export const RELEASES = {

@@ -4,15 +4,10 @@ import path from 'node:path';
 import { before, describe, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { parseValue, toPlain } from '@colonnade/value';
-import { writeCli } from '../../../test/support/bundles.ts';
-import type { TestStack } from '../../../test/support/stack.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import {
-  type PipedResult,
-  runInPipe,
-  runInTerminal,
-  type TerminalResult,
-} from '../../../test/support/terminal.ts';
+import { writeCli } from '../bundles.ts';
+import type { TestStack } from '../stack.ts';
+import { tempDir } from '../temp.ts';
+import { type PipedResult, runInPipe, runInTerminal, type TerminalResult } from '../terminal.ts';
 import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
 /** How a step is run. In `pipe` mode, writes run with JSON output, and reads run with both text and JSON. */

@@ -1,12 +1,12 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Kube, sendToKube, startKube } from '../../../test/support/kube.ts';
-import { startTcpBalancer } from '../../../test/support/kube-nodes/balancer.ts';
-import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
-import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { createTestCa, type TestCa } from './pki.ts';
+import { type Kube, sendToKube, startKube } from '../kube.ts';
+import { startTcpBalancer } from '../kube-nodes/balancer.ts';
+import { startNodes, type TestNode, type TestNodes } from '../kube-nodes/nodes.ts';
+import { type OidcIssuer, startOidcIssuer } from '../oidc/tls-issuer.ts';
+import { createTestCa, type TestCa } from '../pki.ts';
+import { tempDir } from '../temp.ts';
+import { waitFor } from '../wait-for.ts';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -15,7 +15,7 @@ import {
   type Json,
   type KubeCall,
   writeRestrictedKubeconfig,
-} from './support.ts';
+} from './harness.ts';
 
 export type SourceSecretData = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 

@@ -15,8 +15,7 @@ import {
 import { parseValue, type Value } from '@colonnade/value';
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify';
 import { z } from 'zod';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import type { AuditTelemetry } from '../src/event/telemetry.ts';
+import type { AuditTelemetry } from '../../../packages/audit/src/event/telemetry.ts';
 import {
   type AuditMode,
   type AuditPlugin,
@@ -26,7 +25,8 @@ import {
   DEFAULT_POLICY,
   loadPolicy,
   type PolicyEvaluator,
-} from '../src/index.ts';
+} from '../../../packages/audit/src/index.ts';
+import { type RealBus, startRealBus } from '../real-bus.ts';
 
 export type TelemetryCall = { method: keyof AuditTelemetry; fields: object };
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { runInPipe } from '../../../test/support/terminal.ts';
-import type { TestCli } from './support.ts';
+import { runInPipe } from '../terminal.ts';
+import type { TestCli } from './harness.ts';
 
 /** Runs a script in the CLI's home directory, checks its exit code (default: 0), and returns both output streams. */
 export type Shell = (script: string, code?: number) => Promise<string>;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { createApiClient } from '@colonnade/embedded';
-import { sendPlain, toPlainBody } from './support.ts';
+import { sendPlain, toPlainBody } from './harness.ts';
 
 export type JsonRow = Record<string, unknown>;
 type PlainResponse = JsonRow & { status: number };

@@ -11,14 +11,9 @@ import {
   startService,
 } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { getProgramPath } from '../../../test/support/bundles.ts';
-import {
-  type NatsConnection,
-  type RealBus,
-  type RealBusOptions,
-  startRealBus,
-} from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { getProgramPath } from '../bundles.ts';
+import { type NatsConnection, type RealBus, type RealBusOptions, startRealBus } from '../real-bus.ts';
+import { tempDir } from '../temp.ts';
 
 /** A real nats-server, crypto-kms and at least one pillar-api. */
 export type ApiWorld = AsyncDisposable & {

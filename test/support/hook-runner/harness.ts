@@ -17,10 +17,10 @@ import {
 } from '@colonnade/contracts';
 import { createLogger } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
-import { type RealBusOptions, startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { createHookRunner, readHookRunnerConfig } from '../src/index.ts';
-import type { HookEventName } from '../src/run/hook-events.ts';
+import { createHookRunner, readHookRunnerConfig } from '../../../services/hook-runner/src/index.ts';
+import type { HookEventName } from '../../../services/hook-runner/src/run/hook-events.ts';
+import { type RealBusOptions, startRealBus } from '../real-bus.ts';
+import { tempDir } from '../temp.ts';
 
 export type PreparedRunner = Awaited<ReturnType<typeof prepareRunner>>;
 

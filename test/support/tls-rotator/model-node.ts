@@ -1,5 +1,9 @@
-import { type NodeFacts, type NodeJournal, parseJournal } from '../src/rules/node-facts.ts';
-import type { NodeAction, NodeContext } from '../src/rules/node-state-machine.ts';
+import {
+  type NodeFacts,
+  type NodeJournal,
+  parseJournal,
+} from '../../../services/tls-rotator/src/rules/node-facts.ts';
+import type { NodeAction, NodeContext } from '../../../services/tls-rotator/src/rules/node-state-machine.ts';
 
 export const NODE_FAULTS = [
   'the new CA crashes it',

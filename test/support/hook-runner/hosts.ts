@@ -17,11 +17,11 @@ import {
 } from '@colonnade/contracts';
 import { startService } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
-import type { RealBusOptions } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
-import { getPolicyFolders, readPolicy } from '../src/generation/policy-folders.ts';
-import { prepareHookFolders } from '../src/prepare-folders.ts';
-import { prepareRunner } from './support.ts';
+import { getPolicyFolders, readPolicy } from '../../../services/hook-runner/src/generation/policy-folders.ts';
+import { prepareHookFolders } from '../../../services/hook-runner/src/prepare-folders.ts';
+import type { RealBusOptions } from '../real-bus.ts';
+import { waitFor } from '../wait-for.ts';
+import { prepareRunner } from './harness.ts';
 
 /** Long enough for a takeover on a busy machine. */
 export const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };

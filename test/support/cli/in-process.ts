@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { CommandContext, PipedResult, TerminalResult } from '../../../test/support/terminal.ts';
-import { runCli } from '../src/run.ts';
+import { runCli } from '../../../packages/cli/src/run.ts';
+import type { CommandContext, PipedResult, TerminalResult } from '../terminal.ts';
 
 /**
  * The running command. It takes over the process's streams, working directory and environment, so the next one must

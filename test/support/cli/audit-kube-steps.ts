@@ -1,7 +1,7 @@
 import path from 'node:path';
-import type { CliStep } from '../support.ts';
+import type { CliStep } from './harness.ts';
 
-const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audit-policy/cloud-policy.yaml');
+const POLICY = path.join(import.meta.dirname, '../../conformance/audit-policy/cloud-policy.yaml');
 
 /** Steps for Kubernetes audit events. They assume that the API server's log has already been imported. */
 export const AUDIT_KUBE_STEPS: readonly CliStep[] = [

@@ -1,5 +1,5 @@
-import { fc } from '../../../test/support/property.ts';
-import type { Value, ValueObject } from '../src/value.ts';
+import type { Value, ValueObject } from '../../packages/value/src/value.ts';
+import { fc } from './property.ts';
 
 const INTEGER_EDGE_CASES = [
   0n,

@@ -1,4 +1,4 @@
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from './wait-for.ts';
 
 /** Like `waitFor`, but allows time for several deliveries and restarts on a busy machine. */
 export function eventually<T>(description: string, condition: () => T | Promise<T>) {

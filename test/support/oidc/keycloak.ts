@@ -1,8 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, runCommand, startChild } from '@colonnade/embedded/servers';
-import { findFreePort } from './free-port.ts';
-import { waitFor } from './wait-for.ts';
+import { findFreePort } from '../free-port.ts';
+import { waitFor } from '../wait-for.ts';
 
 const VERSION = '26.4.7';
 

@@ -19,9 +19,9 @@ import {
   zDeadLetter,
 } from '@colonnade/contracts';
 import { createLogger } from '@colonnade/service-kit';
-import { type RealBus, type RealBusOptions, startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { createAuditSink, readAuditSinkConfig } from '../src/index.ts';
+import { createAuditSink, readAuditSinkConfig } from '../../../services/audit-sink/src/index.ts';
+import { type RealBus, type RealBusOptions, startRealBus } from '../real-bus.ts';
+import { tempDir } from '../temp.ts';
 
 export type PreparedSink = Awaited<ReturnType<typeof prepareSink>>;
 

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { chmod, mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { tempDir } from '../../../test/support/temp.ts';
-import type { IgnoredFile } from '../src/run/list-hooks.ts';
+import type { IgnoredFile } from '../../../services/hook-runner/src/run/list-hooks.ts';
 import {
   type HookResult,
   type RunLedger,
   type RunOptions,
   type RunResult,
   runHooks,
-} from '../src/run/run-hooks.ts';
+} from '../../../services/hook-runner/src/run/run-hooks.ts';
+import { tempDir } from '../temp.ts';
 
 export type TestHookFolder = AsyncDisposable & {
   path: string;

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from 'jose';
-import { findFreePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../free-port.ts';
 
 /** An OpenID Connect issuer on its own port, with discovery, changeable keys and arbitrary tokens. */
 export type OidcIssuer = AsyncDisposable & {
