@@ -2,7 +2,7 @@ import { connectBus, connectService, createUserNkey, type StreamSettings } from 
 import { BUS_USERS, type BusUser, getBusPermissions } from '@colonnade/contracts';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { startTestNats } from '../support/servers.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
 
 export const MIB = 1024 ** 2;
 export const STREAM_SIZES = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB };

@@ -22,8 +22,8 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { isPermissionDenied } from '../support/bus-refusal.ts';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
+import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
 /**
  * The access that docs/reference/compromise.md promises for each user's nkey, written out by hand. Anything not listed

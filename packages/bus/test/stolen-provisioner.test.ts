@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { AUDIT_STREAM, auditSubject, EVENTS_STREAM, kmsSeal } from '@colonnade/contracts';
 import { AckPolicy, DeliverPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 /** A request to encrypt a value, as it appears on the bus. */
 const SEAL_REQUEST = '{"items":[{"value":"correct horse"}]}';

@@ -10,12 +10,12 @@ import { connectBus, createUserNkey, renderProductionNatsConfig } from '@colonna
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { findNatsServer, type NatsServer, startNats } from '@colonnade/embedded/servers';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { getCliPath } from '../support/bundles.ts';
-import { type CertificateFiles, createTestAuthority } from '../support/certificates.ts';
-import { skipWithoutPrograms } from '../support/programs.ts';
-import { skipWithout, startTestNats } from '../support/servers.ts';
-import { type TempDir, tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { getCliPath } from '../../../test/support/bundles.ts';
+import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
+import { skipWithoutPrograms } from '../../../test/support/programs.ts';
+import { skipWithout, startTestNats } from '../../../test/support/servers.ts';
+import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 

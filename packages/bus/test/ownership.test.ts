@@ -17,8 +17,8 @@ import {
 } from '@colonnade/contracts';
 import { AckPolicy, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { MIB, startSharedAccount } from './shared-account.ts';
 
 /** @returns the subject of the first message, or the first failure */

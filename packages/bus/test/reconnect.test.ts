@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { connect } from '@nats-io/transport-node';
-import { watchConnection } from '../../packages/bus/src/connect.ts';
-import { skipWithout, startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { skipWithout, startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { watchConnection } from '../src/connect.ts';
 
 const logger = { info: () => {}, warn: () => {}, error: () => {} };
 const skip = await skipWithout('nats');

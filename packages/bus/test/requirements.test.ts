@@ -8,9 +8,9 @@ import {
   kmsJwks,
   startCall,
 } from '@colonnade/contracts';
-import { createNatsOperator } from '../support/nats-operator.ts';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { createNatsOperator } from '../../../test/support/nats-operator.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { MIB, STREAM_SIZES, startSharedAccount } from './shared-account.ts';
 
 test('provisioning lists every limit of the account that is too low, and changes nothing', async () => {

@@ -8,18 +8,18 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { describeMergeConflicts } from '../../packages/console/app/editor/conflicts.ts';
-import { parseEntry, readFileAsEntry } from '../../packages/console/app/editor/entry.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
+import { describeMergeConflicts } from '../app/editor/conflicts.ts';
+import { parseEntry, readFileAsEntry } from '../app/editor/entry.ts';
 import {
   findKeptFields,
   findReorderedLists,
   mergeThreeWay,
   pickChangedFields,
-} from '../../packages/console/app/editor/field-merge.ts';
-import { hasSuspiciousTag } from '../../packages/console/app/editor/secret-detection.ts';
-import { buildConsole } from '../../packages/console/src/build.ts';
-import { getCaseCount } from '../support/generated-cases.ts';
-import { fc } from '../support/property.ts';
+} from '../app/editor/field-merge.ts';
+import { hasSuspiciousTag } from '../app/editor/secret-detection.ts';
+import { buildConsole } from '../src/build.ts';
 
 const stringify = (value: Value | undefined) => (value === undefined ? undefined : stringifyOrdered(value));
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;

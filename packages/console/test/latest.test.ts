@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLatestChangeCheck } from '../../packages/console/app/screens/minion/latest-change.ts';
+import { createLatestChangeCheck } from '../app/screens/minion/latest-change.ts';
 
 const CHANGE = { clock: 10, name: 'workers', previous: { name: 'workers' } };
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TlsReport } from '@colonnade/contracts';
-import { describeNode, describeRotation } from '../../packages/console/app/screens/system/rotation-state.ts';
-import { addSample, computeCounterGrowth } from '../../packages/console/app/screens/system/traffic.ts';
+import { describeNode, describeRotation } from '../app/screens/system/rotation-state.ts';
+import { addSample, computeCounterGrowth } from '../app/screens/system/traffic.ts';
 
 test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
   let samples: ReturnType<typeof addSample> = [];

@@ -9,10 +9,10 @@ import {
   type NatsConnection,
   nkeyAuthenticator,
 } from '@nats-io/transport-node';
-import { deriveExchangeUserKey, type InternalAccount } from '../../packages/bus/src/exchange/keys.ts';
-import { isPermissionDenied } from '../support/bus-refusal.ts';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { deriveExchangeUserKey, type InternalAccount } from '../src/exchange/keys.ts';
 
 const key = crypto.randomUUID();
 const resources = new AsyncDisposableStack();

@@ -14,11 +14,11 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
-import { getCliPath } from '../support/bundles.ts';
-import { startRealBus } from '../support/real-bus.ts';
-import { skipWithout } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { getCliPath } from '../../../test/support/bundles.ts';
+import { startRealBus } from '../../../test/support/real-bus.ts';
+import { skipWithout } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const CLI = getCliPath();
 const WAIT = { limitMs: 60_000 };

@@ -4,8 +4,8 @@ import net from 'node:net';
 import { test } from 'node:test';
 import { connectExchange, type Publication, renderExchangeAccounts } from '@colonnade/bus';
 import { connect } from '@nats-io/transport-node';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const SHOP = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false };
 const EXCHANGE_OPTIONS = {

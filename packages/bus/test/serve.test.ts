@@ -15,8 +15,8 @@ import {
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { headers, type Msg, type NatsConnection } from '@nats-io/transport-node';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const HEX = 'ab'.repeat(32);
 const LONG_TIMEOUT_MS = 30_000;

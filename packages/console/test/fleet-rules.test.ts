@@ -8,7 +8,7 @@ import {
   parseRuleDraft,
   type RuleDraft,
   toRuleDraft,
-} from '../../packages/console/app/screens/collections/rules.ts';
+} from '../app/screens/collections/rules.ts';
 
 const RULE: CollectionRule = {
   all: [

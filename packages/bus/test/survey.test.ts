@@ -11,8 +11,8 @@ import {
   renderNatsConfig,
 } from '@colonnade/bus';
 import { ALL_PEERS, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const MIB = 1024 * 1024;
 const logger = { info() {}, warn() {}, error() {} };

@@ -18,8 +18,8 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { isPermissionDenied } from '../support/bus-refusal.ts';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
+import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
 /** Subjects other than endpoints that would be dangerous in the wrong hands. */
 const DANGEROUS_SUBJECTS = [

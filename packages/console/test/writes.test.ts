@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { OPERATIONS } from '@colonnade/contracts';
 
-const APP = path.join(import.meta.dirname, '../../packages/console/app');
+const APP = path.join(import.meta.dirname, '../app');
 
 test('the console sends every write that can be proposed through `submitWrite`, and no other', () => {
   const reviewable = new Set<string>(

@@ -4,11 +4,11 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
-import type { JobRound } from '../../packages/service-kit/src/jobs/index.ts';
-import { serveSubscriber } from '../../services/pillar-api/src/subscriptions/deliver.ts';
-import { SOURCE_STREAMS, type Subscriber } from '../../services/pillar-api/src/subscriptions/subscriber.ts';
-import { startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
+import type { JobRound } from '../../../packages/service-kit/src/jobs/index.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { serveSubscriber } from '../src/subscriptions/deliver.ts';
+import { SOURCE_STREAMS, type Subscriber } from '../src/subscriptions/subscriber.ts';
 
 const key = crypto.randomUUID();
 const resources = new AsyncDisposableStack();

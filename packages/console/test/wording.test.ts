@@ -3,15 +3,11 @@ import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { buildGenerateMarker, createMarker } from '@colonnade/value/outline';
-import { describeAuditAction } from '../../packages/api-client/src/audit-sentences.ts';
-import { describeOtherValue, formatChange } from '../../packages/console/app/lib/changes.ts';
-import {
-  describeEntry,
-  getLastWriteVerb,
-  maskSealed,
-} from '../../packages/console/app/screens/activity/wording.ts';
-import { describeChange } from '../../packages/console/app/screens/minion/change-note.ts';
-import { describeMembershipOrMove } from '../../packages/console/app/screens/proposals/descriptions.ts';
+import { describeAuditAction } from '../../api-client/src/audit-sentences.ts';
+import { describeOtherValue, formatChange } from '../app/lib/changes.ts';
+import { describeEntry, getLastWriteVerb, maskSealed } from '../app/screens/activity/wording.ts';
+import { describeChange } from '../app/screens/minion/change-note.ts';
+import { describeMembershipOrMove } from '../app/screens/proposals/descriptions.ts';
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
 

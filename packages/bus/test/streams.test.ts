@@ -14,9 +14,9 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
-import { planStreams } from '../../packages/bus/src/provision.ts';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { planStreams } from '../src/provision.ts';
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
 

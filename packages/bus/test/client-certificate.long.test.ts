@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { inboxPrefix } from '@colonnade/contracts';
 import { connect } from '@nats-io/transport-node';
-import { collectVitals } from '../../packages/bus/src/vitals.ts';
-import { createTestAuthority } from '../support/certificates.ts';
-import { startTestNats } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { collectVitals } from '../src/vitals.ts';
 
 test("a service's vitals list its client certificate with its other certificates, even on standby", async () => {
   await using dir = await tempDir('client');

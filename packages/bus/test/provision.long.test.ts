@@ -11,10 +11,10 @@ import {
 } from '@colonnade/contracts';
 import { buildApiRole, buildMergerRole } from '@colonnade/estate-store';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import { getProgramPath } from '../support/bundles.ts';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
+import { getProgramPath } from '../../../test/support/bundles.ts';
+import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
-const SCRIPT = path.join(import.meta.dirname, '../../scripts/provision.ts');
+const SCRIPT = path.join(import.meta.dirname, '../../../scripts/provision.ts');
 const DONE = 'streams and consumers are as they should be\n';
 
 type Outcome = { code: unknown; stdout: string; stderr: string };

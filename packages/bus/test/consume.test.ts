@@ -12,8 +12,8 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { disableRedelivery, type RealBus, startRealBus } from '../support/real-bus.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { disableRedelivery, type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
 
