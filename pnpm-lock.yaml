@@ -162,6 +162,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/audit-log:
     dependencies:
@@ -177,6 +181,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/audit-webhook:
     dependencies:
@@ -195,6 +203,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/bus:
     dependencies:
@@ -219,6 +231,16 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/embedded':
+        specifier: workspace:*
+        version: link:../embedded
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../estate-store
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/cli:
     dependencies:
@@ -289,6 +311,9 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
@@ -350,6 +375,12 @@ importers:
         specifier: 11.3.0
         version: 11.3.0
     devDependencies:
+      '@colonnade/audit':
+        specifier: workspace:*
+        version: link:../audit
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -365,6 +396,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/deploy:
     dependencies:
@@ -413,6 +448,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/embedded:
     dependencies:
@@ -434,6 +473,10 @@ importers:
       ioredis:
         specifier: 'catalog:'
         version: 6.0.0
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/estate-files:
     dependencies:
@@ -461,6 +504,10 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/identity:
     dependencies:
@@ -476,6 +523,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/keyring:
     dependencies:
@@ -494,6 +545,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/merge:
     dependencies:
@@ -509,6 +564,10 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/policies:
     dependencies:
@@ -539,6 +598,10 @@ importers:
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   packages/value:
     dependencies:
@@ -548,6 +611,10 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/audit-sink:
     dependencies:
@@ -579,6 +646,9 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/crypto-kms:
     dependencies:
@@ -621,6 +691,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/hook-runner:
     dependencies:
@@ -649,6 +723,9 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/pillar-api:
     dependencies:
@@ -701,6 +778,9 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/pillar-merger:
     dependencies:
@@ -747,6 +827,9 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
 
   services/tls-rotator:
     dependencies:
@@ -784,6 +867,9 @@ importers:
       '@colonnade/embedded':
         specifier: workspace:*
         version: link:../../packages/embedded
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
       '@types/ssh2':
         specifier: 'catalog:'
         version: 1.15.6
@@ -814,6 +900,9 @@ importers:
       '@colonnade/keyring':
         specifier: workspace:*
         version: link:../packages/keyring
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:support
       '@colonnade/value':
         specifier: workspace:*
         version: link:../packages/value
@@ -877,6 +966,66 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+
+  test/support:
+    dependencies:
+      '@colonnade/bus':
+        specifier: workspace:*
+        version: link:../../packages/bus
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../../packages/contracts
+      '@colonnade/embedded':
+        specifier: workspace:*
+        version: link:../../packages/embedded
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../../packages/estate-store
+      '@colonnade/service-kit':
+        specifier: workspace:*
+        version: link:../../packages/service-kit
+      '@colonnade/value':
+        specifier: workspace:*
+        version: link:../../packages/value
+      '@nats-io/jetstream':
+        specifier: 'catalog:'
+        version: 3.4.0
+      '@nats-io/transport-node':
+        specifier: 'catalog:'
+        version: 3.4.0
+      '@types/oidc-provider':
+        specifier: 9.13.1
+        version: 9.13.1
+      ajv:
+        specifier: 'catalog:'
+        version: 8.20.0
+      ajv-formats:
+        specifier: 3.0.1
+        version: 3.0.1(ajv@8.20.0)
+      esbuild:
+        specifier: 'catalog:'
+        version: 0.28.2
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.11.0
+      fastify:
+        specifier: 'catalog:'
+        version: 5.12.8
+      jose:
+        specifier: 'catalog:'
+        version: 6.2.18
+      mongodb:
+        specifier: 'catalog:'
+        version: 7.9.0(socks@2.8.11)
+      oidc-provider:
+        specifier: 9.16.1
+        version: 9.16.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
 packages:
 

@@ -2,6 +2,9 @@ packages:
   - packages/*
   - services/*
   - test
+  - test/support
+# test/support uses the packages whose tests use it. Nothing is built, so their order doesn't matter.
+ignoreWorkspaceCycles: true
 # The versions every workspace package uses, in one place.
 catalog:
   "@hpke/core": 1.10.1

@@ -72,7 +72,14 @@ async function computeFingerprint(root) {
 
 /** @param {string} root */
 async function listManifests(root) {
-  const files = ['pnpm-lock.yaml', 'pnpm-workspace.yaml', '.npmrc', 'package.json', 'test/package.json'];
+  const files = [
+    'pnpm-lock.yaml',
+    'pnpm-workspace.yaml',
+    '.npmrc',
+    'package.json',
+    'test/package.json',
+    'test/support/package.json',
+  ];
   for (const group of ['packages', 'services']) {
     const names = await readdir(path.join(root, group)).catch(() => []);
     files.push(...names.sort().map((name) => `${group}/${name}/package.json`));

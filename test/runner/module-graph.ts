@@ -7,6 +7,7 @@ import { listRelativeImports } from '../../scripts/checks/relative-imports.ts';
 const INERT = /^\s*(?:\/\/|\/?\*).*$|^(?:import|export) type (?:\{[^}]*\}|\w+) from .*$/gmu;
 /** An import whose path is a template literal, which may load any file that fits it. */
 const COMPUTED_IMPORT = /\bimport\(\s*`(\.[^`\n]+)`/gu;
+const SUPPORT_IMPORT = /(?:\bfrom |\bimport\(?\s*)'@colonnade\/test-support\/([^'\n]+)'/gu;
 
 export type ModuleGraph = {
   /** Returns a file's code without comments, or nothing if there is no such file. */
@@ -45,5 +46,6 @@ function readModule(root: string, file: string): { text: string; imports: string
   const computed = [...text.matchAll(COMPUTED_IMPORT)].flatMap(([, name = '']) =>
     globSync(path.posix.join(path.posix.dirname(file), name.replace(/\$\{[^}]*\}/gu, '*')), { cwd: root }),
   );
-  return { text, imports: [...listRelativeImports(file, text), ...computed] };
+  const helpers = Array.from(text.matchAll(SUPPORT_IMPORT), ([, name]) => `test/support/${name}.ts`);
+  return { text, imports: [...listRelativeImports(file, text), ...helpers, ...computed] };
 }
