@@ -7,8 +7,8 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
+import { type JsonRow, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { listReadableLogParts } from '../../packages/audit-log/src/files.ts';
-import { type JsonRow, sendOk } from '../support/pillar-api/review-requests.ts';
 import { type AgingClients, runWorkload, setUpClients } from './clients.ts';
 import {
   type AgingInstallation,

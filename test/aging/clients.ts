@@ -10,8 +10,8 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../support/pillar-api/review-requests.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type AgingInstallation, LONG_WAIT } from './installation.ts';
 
 export type AgingClients = Awaited<ReturnType<typeof setUpClients>>;

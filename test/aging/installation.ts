@@ -3,11 +3,11 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createApiClient, startStack } from '@colonnade/embedded';
-import { runAsOnTerminal } from '../support/cli/in-process.ts';
-import { createFaultyHost } from '../support/faulty-host.ts';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { createFaultyHost } from '@colonnade/test-support/faulty-host';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 export const DAY_MS = 86_400_000;
 export const LONG_WAIT = { limitMs: 90_000 };

@@ -1,6 +1,6 @@
 import { test } from 'node:test';
-import { buildStoreEnv, generateDatabaseName, skipWithoutMongod } from '../support/mongo.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
+import { buildStoreEnv, generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { ageThreeYears } from './age-three-years.ts';
 
 const skip = await skipWithoutMongod();

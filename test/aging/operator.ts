@@ -1,8 +1,8 @@
 // An operator who reads `health`, does what it says, and does nothing else.
 import assert from 'node:assert/strict';
-import { createHealthClient } from '../support/health.ts';
-import { sendOk } from '../support/pillar-api/review-requests.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type AgingClients, CI_TOKEN, readPillar } from './clients.ts';
 import { DAY_MS, LONG_WAIT } from './installation.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { installRelease, RELEASES } from '../support/releases.ts';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { ageThreeYears } from './age-three-years.ts';
 
 test('the same years catch 0.5.0, which refuses a new host without a warning', async (t) => {

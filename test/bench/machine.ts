@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { findTestServer } from '../support/servers.ts';
+import { findTestServer } from '@colonnade/test-support/servers';
 
 const run = promisify(execFile);
 

@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 

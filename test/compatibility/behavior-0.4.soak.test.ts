@@ -1,9 +1,9 @@
 // Release 0.5 broke six kinds of scripts for 0.4. The comparison must notice each, and COMPATIBILITY=0.4 must undo them.
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { getCliPath } from '../support/bundles.ts';
-import { RELEASES } from '../support/releases.ts';
-import { skipWithout } from '../support/servers.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { RELEASES } from '@colonnade/test-support/releases';
+import { skipWithout } from '@colonnade/test-support/servers';
 import { compareRecordings } from './compare.ts';
 import { type Recording, recordRelease, recordScenario } from './record.ts';
 import { SHORT_SCENARIO } from './scenario/short.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { installRelease, LAST_RELEASE } from '../support/releases.ts';
+import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
 import { testAgainstLastRelease } from './last-release.ts';
 import { BROAD_SCENARIO, OMITTED_COMMAND_GROUPS } from './scenario/broad.ts';
 

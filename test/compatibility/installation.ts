@@ -5,10 +5,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { connectInspector } from '@colonnade/bus';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from '../newcomer/start-as-user.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 export const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 /** One hook runs at a time, so that minions are always listed in the same order. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getCliPath } from '../support/bundles.ts';
-import { LAST_RELEASE } from '../support/releases.ts';
-import { skipWithout } from '../support/servers.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
+import { skipWithout } from '@colonnade/test-support/servers';
 import { checkDifferences } from './check-differences.ts';
 import { compareRecordings } from './compare.ts';
 import { EXCEPTIONS } from './exceptions.ts';

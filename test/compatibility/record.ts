@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { installRelease } from '../support/releases.ts';
+import { installRelease } from '@colonnade/test-support/releases';
 import { recordHooks } from './hook-recorder.ts';
 import { type Installation, LONG_WAIT, startInstallation } from './installation.ts';
 import type { JsonObject, ScenarioStep } from './scenario/step.ts';

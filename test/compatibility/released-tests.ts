@@ -5,14 +5,14 @@ import { readFile, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   getBundlePath,
   getProgramPath,
   PROGRAMS,
   type ProgramName,
 } from '../../packages/service-kit/src/programs.ts';
-import { installRelease, LAST_RELEASE } from '../support/releases.ts';
-import { tempDir } from '../support/temp.ts';
 import { KNOWN_DIFFERENCES } from './differences.ts';
 import type { TestResult } from './reporter.ts';
 

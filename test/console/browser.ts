@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import { isSoakTest } from '../support/generated-cases.ts';
 
 /** The headless shell comes first, because the full browser spends CPU time on its toolbars even when it is headless. */
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];

@@ -5,12 +5,12 @@ import path from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { createConsoleLink } from '@colonnade/embedded';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { parseValue, stringifyOrdered, type ValueObject } from '@colonnade/value';
-import { getCliPath } from '../support/bundles.ts';
-import { generateByteExactFiles } from '../support/byte-exact-files.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import {
   browserSkipReason,
   type ConsoleTab,

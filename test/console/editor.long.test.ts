@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain, stringifyOrdered, toPlain, type ValueObject } from '@colonnade/value';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import {
   browserSkipReason,
   type ConsoleTab,

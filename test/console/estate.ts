@@ -4,9 +4,9 @@ import path from 'node:path';
 import { BOOTSTRAP_SUB, collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
-import { createEstateWriter, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 export const MASTER = 'salt-east';
 export const SHOP_SCREEN = `minions/${MASTER}/shop-1.example`;

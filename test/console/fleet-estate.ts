@@ -1,5 +1,5 @@
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { MASTER } from './estate.ts';
 
 export const PASSWORD = 'sample-web-password';

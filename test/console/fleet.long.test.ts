@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import {
   browserSkipReason,
   type ConsoleTab,

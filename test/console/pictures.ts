@@ -1,9 +1,9 @@
 // `node test/console/pictures.ts DIR [SCENE…]` takes screenshots of the console on a laptop and on a phone, in
 // light and dark mode. The manual shows minion-dark.png, and diagram.png as system.png. The rotation needs root.
 import path from 'node:path';
-import { skipWithoutKube } from '../support/find-kube.ts';
-import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
-import { createEstateWriter } from '../support/stack.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import { DESKTOP, launchBrowser, openTab, PHONE, waitUntilLoaded } from './browser.ts';
 import { addUser, fillShopEstate, holdBackValue, MASTER, SHOP_SCREEN, writeHook } from './estate.ts';
 import { createScenes } from './scenes.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
+import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { generateByteExactFiles } from '../support/byte-exact-files.ts';
-import { createEstateWriter, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { type ConsoleTab, DESKTOP, findAccessibilityProblems, PHONE, waitUntilLoaded } from './browser.ts';
 import { getEditorField } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { createEstateWriter, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { type ConsoleTab, findAccessibilityProblems, waitUntilLoaded } from './browser.ts';
 import { getEditorField, readEditorText } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startSalt } from '@colonnade/test-support/salt';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
-import { startSalt } from '../support/salt.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { browserSkipReason, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField, readEditorText } from './editor.ts';
 import { MASTER } from './estate.ts';

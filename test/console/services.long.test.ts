@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { eventually } from '../support/eventually.ts';
+import { eventually } from '@colonnade/test-support/eventually';
 import {
   browserSkipReason,
   type ConsoleTab,

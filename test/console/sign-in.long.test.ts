@@ -9,18 +9,23 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { HealthReport } from '@colonnade/contracts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '@colonnade/test-support/oidc/keycloak';
+import { PROVIDER_CLAIMS, startOidcProvider } from '@colonnade/test-support/oidc/provider';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '@colonnade/test-support/pillar-api/harness';
+import { tempDir } from '@colonnade/test-support/temp';
+import { runInPipe } from '@colonnade/test-support/terminal';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { BrowserContext, Page } from 'playwright-core';
 import { findIssuerProblem } from '../../packages/identity/src/index.ts';
-import { getCliPath } from '../support/bundles.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { startOidcIssuer } from '../support/oidc/issuer.ts';
-import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '../support/oidc/keycloak.ts';
-import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc/provider.ts';
-import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from '../support/pillar-api/harness.ts';
-import { tempDir } from '../support/temp.ts';
-import { runInPipe } from '../support/terminal.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { browserSkipReason, launchBrowser } from './browser.ts';
 
 const SECRET = 'only-after-sign-in';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { seedFleetHistory } from '@colonnade/test-support/fleet-history';
+import { IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain } from '@colonnade/value';
-import { seedFleetHistory } from '../support/fleet-history.ts';
-import { IF_MATCH_ANY, sendOk } from '../support/pillar-api/review-requests.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from './browser.ts';
 import { MASTER, SHOP_SCREEN } from './estate.ts';
 import { testPillars } from './pillars-suite.ts';

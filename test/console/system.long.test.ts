@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { eventually } from '../support/eventually.ts';
-import { skipWithoutKube } from '../support/find-kube.ts';
-import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
-import { createEstateWriter } from '../support/stack.ts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import {
   browserSkipReason,
   type ConsoleTab,

@@ -1,6 +1,6 @@
 // Runs Docker on a simulated host. The engine never touches this machine's network, firewall or kernel settings.
 import path from 'node:path';
-import { installFromConda } from '../support/conda.ts';
+import { installFromConda } from '@colonnade/test-support/conda';
 import { unpackContainerTools } from './container-tools.ts';
 import type { SimulatedHost } from './hosts.ts';
 import type { Site } from './site.ts';

@@ -3,13 +3,13 @@ import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
 import {
   type Architecture,
   getProgramFolder,
   SHIPPED_PROGRAMS,
 } from '../../packages/deploy/src/shipped/pins.ts';
-import { tempDir } from '../support/temp.ts';
 import { unpackContainerTools } from './container-tools.ts';
 import { checkout } from './operator.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { json } from 'node:stream/consumers';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { compileInSalt } from './operator.ts';
 import { HOOK_LOG, LONG_WAIT, type Site } from './site.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { findLeader } from './failover.ts';
 import type { SimulatedHost } from './hosts.ts';
 import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';

@@ -3,10 +3,10 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
-import { startNetwork } from '../support/kube-nodes/network.ts';
-import { buildEnterCgroupScript, buildRemoveCgroupScript } from '../support/kube-nodes/nodes.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startNetwork } from '@colonnade/test-support/kube-nodes/network';
+import { buildEnterCgroupScript, buildRemoveCgroupScript } from '@colonnade/test-support/kube-nodes/nodes';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { prepareProgramMounts } from './programs.ts';
 
 const run = promisify(execFile);

@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
-import { installFromConda } from '../support/conda.ts';
+import { installFromConda } from '@colonnade/test-support/conda';
 import {
   buildImage,
   type ContainerImage,
   type ContainerOptions,
   skipWithoutImage,
-} from '../support/image.ts';
-import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { skipWithoutProxy } from '../support/programs.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/image';
+import { skipWithoutNodes, startNetwork } from '@colonnade/test-support/kube-nodes/network';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { skipWithoutProxy } from '@colonnade/test-support/programs';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createOperator } from './operator.ts';
 import { prepareProgramMounts } from './programs.ts';
 

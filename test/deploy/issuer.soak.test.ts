@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc/provider.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { PROVIDER_CLAIMS, startOidcProvider } from '@colonnade/test-support/oidc/provider';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
 
 const APPLY = 'colonnade deploy apply';

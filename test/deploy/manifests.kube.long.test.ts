@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
+import { installFromConda } from '@colonnade/test-support/conda';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { startKube } from '@colonnade/test-support/kube';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { createRecoveryKey } from '@colonnade/test-support/protectors';
 import { parseAllDocuments } from 'yaml';
-import { installFromConda } from '../support/conda.ts';
-import { skipWithoutKube } from '../support/find-kube.ts';
-import { startKube } from '../support/kube.ts';
-import { skipWithoutPrograms } from '../support/programs.ts';
-import { createRecoveryKey } from '../support/protectors.ts';
 import { checkout, createOperator } from './operator.ts';
 
 type Manifest = {

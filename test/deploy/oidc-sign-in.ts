@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
-import { findFreePort } from '../support/free-port.ts';
-import type { OidcIssuer } from '../support/oidc/issuer.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import type { OidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Operator } from './operator.ts';
 
 /** The value for `sign_in.people`. Each group is named after its role. */

@@ -2,7 +2,7 @@
 // replica set that the operator runs and then in one that `deploy` installs. The hosts have no Node.js or nats-server.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { type OutsideMongodb, startOutsideMongodb } from './outside-mongodb.ts';
 import { stageRuntimeArchive } from './runtime-archive.ts';

@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findNatsServer } from '@colonnade/embedded/servers';
+import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { compilePillar } from '@colonnade/test-support/compile-pillar';
 import { parse, stringify } from 'yaml';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
-import { createBundledCli } from '../support/cli/harness.ts';
-import { compilePillar } from '../support/compile-pillar.ts';
 
 export const checkout = path.join(import.meta.dirname, '..', '..');
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from '@colonnade/embedded/servers';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findMongod } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
-import { createTestAuthority } from '../support/certificates.ts';
-import { findMongod } from '../support/replica-set.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const MEMBER_KEY = 'memberkey';
 const PASSWORD = 'p@ss:word/1';

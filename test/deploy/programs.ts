@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findNatsServer, findRedisServer } from '@colonnade/embedded/servers';
-import { findMongod } from '../support/replica-set.ts';
+import { findMongod } from '@colonnade/test-support/replica-set';
 
 /**
  * Creates a folder for the PATH of a simulated host or container, with Node.js and the test servers.

@@ -17,6 +17,13 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { createApiClient, startService } from '@colonnade/embedded';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { readStream, sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { createRecoveryKey, runShellIn } from '@colonnade/test-support/protectors';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { parseAllDocuments } from 'yaml';
 import { ensureCertificate } from '../../packages/deploy/src/certificates.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
@@ -24,13 +31,6 @@ import { checkIssuers } from '../../packages/deploy/src/issuers.ts';
 import { signInAsDoctor } from '../../packages/deploy/src/key-sign-ins.ts';
 import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
 import { createGrantSigner } from '../../services/pillar-api/src/auth/authenticate.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { type OidcIssuer, startOidcIssuer } from '../support/oidc/issuer.ts';
-import { readStream, sendPlain, toPlainBody } from '../support/pillar-api/harness.ts';
-import { skipWithoutPrograms } from '../support/programs.ts';
-import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
-import { type RealBus, startRealBus } from '../support/real-bus.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { buildPeopleConfig, signInAs } from './oidc-sign-in.ts';
 import { createOperator, type Operator } from './operator.ts';
 

@@ -1,8 +1,8 @@
 // Helpers for protecting the root key with a simulated host's TPM.
 import assert from 'node:assert/strict';
 import { appendFile } from 'node:fs/promises';
-import { buildSwtpmArgs, createRecoveryKey, formatTpmVariable } from '../support/protectors.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { buildSwtpmArgs, createRecoveryKey, formatTpmVariable } from '@colonnade/test-support/protectors';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { LONG_WAIT, type Site } from './site.ts';
 

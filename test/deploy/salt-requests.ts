@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { prepareSalt } from '../support/compile-pillar.ts';
+import { prepareSalt } from '@colonnade/test-support/compile-pillar';
 import { type Operator, readMasterConfig } from './operator.ts';
 
 export type SaltRequestResult = { askedMs: number; atMs: number; password: string | null; errors: string[] };

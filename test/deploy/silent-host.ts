@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { type SaltRequestResult, startSaltRequests } from './salt-requests.ts';
 import { LONG_WAIT, type Site } from './site.ts';

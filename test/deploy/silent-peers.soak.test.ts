@@ -10,16 +10,16 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { connectExchange } from '@colonnade/bus';
 import { findNatsServer, startChild } from '@colonnade/embedded/servers';
+import { skipWithoutNodes, startNetwork } from '@colonnade/test-support/kube-nodes/network';
+import { skipWithoutProxy } from '@colonnade/test-support/programs';
+import { runShellIn } from '@colonnade/test-support/protectors';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect } from '@nats-io/transport-node';
 import { buildInstanceFiles } from '../../packages/deploy/src/config/files.ts';
 import { buildNatsUrl } from '../../packages/deploy/src/config/nats.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { getConfigDir, STATE_ROOT } from '../../packages/deploy/src/parts.ts';
-import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
-import { skipWithoutProxy } from '../support/programs.ts';
-import { runShellIn } from '../support/protectors.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const LONG_WAIT = { limitMs: 60_000, everyMs: 250 };
 /** The recovery time that docs/operate/outages.md promises. */

@@ -1,10 +1,10 @@
 // Sets up three empty hosts, and an operator with the package and a hook to install on them.
 import assert from 'node:assert/strict';
-import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/network.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { skipWithoutProxy } from '../support/programs.ts';
-import { startSpanCollector } from '../support/span-collector.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { skipWithoutNodes, skipWithoutSystemd } from '@colonnade/test-support/kube-nodes/network';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { skipWithoutProxy } from '@colonnade/test-support/programs';
+import { startSpanCollector } from '@colonnade/test-support/span-collector';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type SimulatedHost, startHosts } from './hosts.ts';
 import { compileInSalt, createOperator } from './operator.ts';
 

@@ -2,7 +2,7 @@
 // one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { HOOK_LOG, LONG_WAIT, readAuditLog, type Site, skipWithoutSite, startSite } from './site.ts';

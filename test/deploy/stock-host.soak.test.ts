@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { getToolsCacheDir } from '@colonnade/embedded/servers';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { stageRuntimeArchive } from './runtime-archive.ts';
 import { HOOK_LOG, LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';

@@ -6,7 +6,7 @@ import https from 'node:https';
 import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { startSaltRequests } from './salt-requests.ts';
 import type { Site } from './site.ts';

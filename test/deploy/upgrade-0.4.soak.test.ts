@@ -1,5 +1,5 @@
 import { after, before, describe } from 'node:test';
-import { RELEASES } from '../support/releases.ts';
+import { RELEASES } from '@colonnade/test-support/releases';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 import { deployRelease, testUpgrade } from './upgrade.ts';
 

@@ -1,7 +1,7 @@
 // Upgrades an installation from the last release to this version. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { LAST_RELEASE } from '../support/releases.ts';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import type { SimulatedHost } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { installRelease } from '../support/releases.ts';
+import { installRelease } from '@colonnade/test-support/releases';
 import type { Site } from './site.ts';
 
 /** Writes `colonnade.yaml` without the span collector's settings. */

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, parseValue, toPlain, type Value } from '@colonnade/value';
-import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { startTestStack, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const FAST_WEBHOOK = { AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '100' };
 

@@ -1,16 +1,16 @@
 // Follows each page of the manual from top to bottom, as a reader would with `colonnade start` running.
 import { describe, test } from 'node:test';
 import { loadSample } from '@colonnade/embedded';
+import { createBundledCli, getStackEnv, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { openShell } from '@colonnade/test-support/cli/shell';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { runPageExamples, type TranscriptOptions } from '@colonnade/test-support/transcript';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { runInForwardingShell } from '../examples/forwarding-shell.ts';
 import { startSaltBox } from '../examples/servers.ts';
-import { createBundledCli, getStackEnv, writePrivateFile } from '../support/cli/harness.ts';
-import { openShell } from '../support/cli/shell.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { startTestStack, type TestStack } from '../support/stack.ts';
-import { runPageExamples, type TranscriptOptions } from '../support/transcript.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 /**
  * The pages in a row share an installation, because starting one takes longer than most pages do. No page may change

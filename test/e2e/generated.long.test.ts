@@ -11,11 +11,11 @@ import { after, before, test } from 'node:test';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
 import { type BridgeClient, createApiClient } from '@colonnade/embedded';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { startTestRedis } from '../support/servers.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 type Pair = { current: string; previous: string };
 type Tls = { key: string; cert: string; ca: string };

@@ -5,10 +5,10 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bridgeRefreshKey } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const MASTER = 'east';
 const MINIONS = ['web-1', 'db-1'];

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { GENERATION_STEPS } from '../../services/hook-runner/src/generation/step-times.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const HOOKED_EVENTS = [
   'policy-generation-pre-start',

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const MASTER = 'east';
 

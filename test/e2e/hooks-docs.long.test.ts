@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { createBundledCli, getStackEnv, type TestCli } from '@colonnade/test-support/cli/harness';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
-import { createBundledCli, getStackEnv, type TestCli } from '../support/cli/harness.ts';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { EXTRA_HOOK_EXAMPLES, type HookExample } from './hook-examples.ts';
 
 /** Parses each section of the page that is named after an event into a script, a command and the expected output. */

@@ -5,11 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { type BridgeClient, type ServiceProcess, startService } from '@colonnade/embedded';
 import { type EstateReader, openSqliteReader } from '@colonnade/estate-store';
+import { buildKillableEnv, clearKillPoint, setKillPoint } from '@colonnade/test-support/die-at';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { buildKillableEnv, clearKillPoint, setKillPoint } from '../support/die-at.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const SECRETS = 150;
 /**

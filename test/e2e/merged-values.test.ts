@@ -4,10 +4,10 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BRIDGE_EVENT, bridgeReplyKey, writeBridgeRequest } from '@colonnade/contracts';
 import type { MasterCredentials } from '@colonnade/embedded';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { parseValue, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { getCliPath } from '../support/bundles.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const VALUE = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
 const ROOT = { tgt_type: 'root' };

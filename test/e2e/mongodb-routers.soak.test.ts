@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { findMongod, startReplicaSet } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
 import { watchMembers } from '../../packages/estate-store/src/mongo/members.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { findMongod, startReplicaSet } from '../support/replica-set.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 test('routers are recognized, even one that has never answered', {
   skip: await skipWithoutMongod(),

@@ -3,18 +3,18 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
-import { parseValue, stringifyOrdered, toPlain, type Value } from '@colonnade/value';
-import { MongoClient } from 'mongodb';
 import {
   buildStoreEnv,
   generateDatabaseName,
   skipWithoutMongo,
   skipWithoutMongod,
   startTestMongo,
-} from '../support/mongo.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { parseValue, stringifyOrdered, toPlain, type Value } from '@colonnade/value';
+import { MongoClient } from 'mongodb';
 
 const root = { tgt_type: 'root' };
 type Version = { name: string; state: string; values: number };

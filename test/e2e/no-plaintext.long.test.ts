@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
+import { findSecretLeaks, scanFolderForSecrets } from '@colonnade/test-support/secret-leaks';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain, type Value } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { findSecretLeaks, scanFolderForSecrets } from '../support/secret-leaks.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const SECRETS = [
   'plaintext-of-the-first-secret',

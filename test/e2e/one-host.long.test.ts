@@ -3,9 +3,9 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { keepRunning, loadSample } from '@colonnade/embedded';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 describe('a single-host installation', () => {
   let stack: TestStack;

@@ -1,5 +1,5 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { testOutlines } from './outlines-suite.ts';
 
 describe('outlines on MongoDB', { skip: await skipWithoutMongo() }, () => {

@@ -5,6 +5,10 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { ApiClient, ApiClientResponse, BridgeClient } from '@colonnade/embedded';
 import { createApiClient } from '@colonnade/embedded';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { scanFolderForSecrets } from '@colonnade/test-support/secret-leaks';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   asOutlineYaml,
   fromPlain,
@@ -14,10 +18,6 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { scanFolderForSecrets } from '../support/secret-leaks.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const ROOT = { tgt_type: 'root' };
 const DB = { tgt_type: 'collection', collection_id: 'db' };

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { ExplainResponse } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const ROOT = { tgt_type: 'root' };
 const SSHD = {

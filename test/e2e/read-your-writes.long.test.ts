@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { getCaseCount } from '../support/generated-cases.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const PAIRS = getCaseCount(1000, 100);
 const root = { tgt_type: 'root' };

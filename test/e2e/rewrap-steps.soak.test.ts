@@ -13,9 +13,9 @@ import {
   openSqliteStore,
 } from '@colonnade/estate-store';
 import { type KekProvider, openValue, sealValue } from '@colonnade/keyring';
+import { type KillPoint, killAtEachStep, runKillable } from '@colonnade/test-support/die-at';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
-import { type KillPoint, killAtEachStep, runKillable } from '../support/die-at.ts';
-import { tempDir } from '../support/temp.ts';
 import { createRewrapKeys, NEW_KID, OLD_KID, rewrapAndClose } from './rewrap-helpers.ts';
 
 const program = fileURLToPath(new URL('./fixtures/rewrap-act.ts', import.meta.url));

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const resolveRepoFile = (path: string) => new URL(`../../${path}`, import.meta.url);
 const readRepoFile = (path: string) => readFileSync(resolveRepoFile(path), 'utf8');

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { enrollMaster, provisionSharedFiles } from '@colonnade/test-support/shared-files';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
-import { enrollMaster, provisionSharedFiles } from '../support/shared-files.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const MAC = '0'.repeat(64);
 const PIECE = Buffer.alloc(LIMITS.sharedFilePieceBytes + 16, 1).toString('base64');

@@ -17,9 +17,9 @@ import {
 } from '@colonnade/contracts';
 import { type ApiClient, createApiClient, type MasterCredentials } from '@colonnade/embedded';
 import { openSqliteReader } from '@colonnade/estate-store';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const root = { tgt_type: 'root' };
 const vault = { tgt_type: 'collection', collection_id: 'vault' };

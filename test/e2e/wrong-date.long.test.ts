@@ -14,11 +14,11 @@ import {
   type Stack,
   startStack,
 } from '@colonnade/embedded';
+import { createFaultyHost, type FaultyHost } from '@colonnade/test-support/faulty-host';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { createFaultyHost, type FaultyHost } from '../support/faulty-host.ts';
-import { createHealthClient } from '../support/health.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -4,12 +4,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { createSchemaChecker } from '@colonnade/test-support/api-documents';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { headers } from '@nats-io/transport-node';
 import { buildAsyncApi } from '../../packages/contracts/src/events/asyncapi.ts';
-import { createSchemaChecker } from '../support/api-documents.ts';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { startTestStack } from '../support/stack.ts';
 
 const webhook = createServer().listen(0, '127.0.0.1');
 await once(webhook, 'listening');

@@ -4,15 +4,15 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { startNatsCluster } from '@colonnade/test-support/nats-cluster';
+import { formatDaysFromNow, loadTestCa } from '@colonnade/test-support/pki';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { jetstream } from '@nats-io/jetstream';
-import { getCliPath } from '../support/bundles.ts';
-import { createTestAuthority } from '../support/certificates.ts';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { startNatsCluster } from '../support/nats-cluster.ts';
-import { formatDaysFromNow, loadTestCa } from '../support/pki.ts';
-import { startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 

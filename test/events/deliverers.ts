@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { deriveExchangeUserKey } from '@colonnade/bus';
 import { type ServiceProcess, type Stack, startService } from '@colonnade/embedded';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { resolveReleaseProgram } from '../faults/cluster/replicas.ts';
-import { REPO_ROOT } from '../support/repo-root.ts';
 
 const getKeyFile = ({ dir }: Stack): string => path.join(dir, 'secrets', 'exchange-key');
 const getExchangeUrl = ({ exchange }: Stack): string => exchange?.url ?? assert.fail('no exchange');

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { startTestStack } from '../support/stack.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 
 const IDLE_SUBSCRIBERS = 99;

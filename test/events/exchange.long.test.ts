@@ -11,15 +11,15 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { connectExchange } from '@colonnade/bus';
 import { serviceEventSubject } from '@colonnade/contracts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient, type EnrolledHost } from '@colonnade/test-support/exchange-client';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { jetstream } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
 import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient, type EnrolledHost } from '../support/exchange-client.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
 
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const IF_EXISTS = { 'if-match': '*' };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient, type EnrolledHost } from '../support/exchange-client.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { startTestStack } from '../support/stack.ts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient, type EnrolledHost } from '@colonnade/test-support/exchange-client';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { startTestStack } from '@colonnade/test-support/stack';
 
 const world = await startTestStack({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '600' } });
 after(() => world[Symbol.asyncDispose]());

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { startTestStack } from '../support/stack.ts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { startDeliverer, sumSeries } from './deliverers.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml');

@@ -5,13 +5,13 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { readStream } from '../../packages/bus/src/read-stream.ts';
 import { DELIVERY_GROUPS, getDeliveryGroup } from '../../services/pillar-api/src/subscriptions/groups.ts';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { installRelease, RELEASES } from '../support/releases.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { startTestStack } from '../support/stack.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 
 const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };

@@ -1,6 +1,7 @@
 // The examples in the CLI help, grouped by what they need.
+
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { loadCommands } from '../../packages/cli/src/index.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
 
 const COMMANDS = await loadCommands();
 

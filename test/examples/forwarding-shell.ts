@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
-import { runAsOnTerminal, runInProcess, type TerminalOptions } from '../support/cli/in-process.ts';
-import type { CommandContext, PipedResult } from '../support/terminal.ts';
+import { runAsOnTerminal, runInProcess, type TerminalOptions } from '@colonnade/test-support/cli/in-process';
+import type { CommandContext, PipedResult } from '@colonnade/test-support/terminal';
 
 /** Sends a call to descriptor 3 as a line of base64, and reads the answer. Both consist of fields that end in NUL. */
 const PRELUDE = String.raw`

@@ -3,22 +3,22 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Stack } from '@colonnade/embedded';
-import { MongoClient } from 'mongodb';
-import { createTestAuthority } from '../support/certificates.ts';
-import { getStackEnv, writePrivateFile } from '../support/cli/harness.ts';
-import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { startKube } from '../support/kube.ts';
-import { startOidcIssuer } from '../support/oidc/issuer.ts';
-import { createTestCa } from '../support/pki.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { startTestStack } from '../support/stack.ts';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { getStackEnv, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { startKube } from '@colonnade/test-support/kube';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { startTestStack } from '@colonnade/test-support/stack';
 import {
   applyManifests,
   createClusterAdmin,
   startRotator,
   writeRestrictedKubeconfig,
-} from '../support/tls-rotator/harness.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { MongoClient } from 'mongodb';
 
 /** Starts Colonnade with an exchange, an issuer, webhooks and a Salt.Box database. */
 export async function startExampleServers(resources: AsyncDisposableStack, dir: string) {

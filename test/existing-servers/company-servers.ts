@@ -2,16 +2,16 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getExtraRedisSettings, runCommand, startChild, superviseServer } from '@colonnade/embedded/servers';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { createNatsOperator } from '@colonnade/test-support/nats-operator';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { findTestServer, startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, credsAuthenticator } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
-import { createTestAuthority } from '../support/certificates.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { createNatsOperator } from '../support/nats-operator.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { findTestServer, startTestNats } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 /** Starts NATS in operator mode, with client certificates, account limits and the default max_payload. */
 export async function startCompanyNats(dir: string, resources: AsyncDisposableStack) {

@@ -12,13 +12,13 @@ import {
   startService,
 } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
+import { getCliPath, getProgramPath } from '@colonnade/test-support/bundles';
+import { buildStoreEnv, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import type { NatsUserPermissions } from '@colonnade/test-support/nats-operator';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { SERVICES, waitUntilReady } from '../faults/cluster/replicas.ts';
-import { getCliPath, getProgramPath } from '../support/bundles.ts';
-import { buildStoreEnv, skipWithoutMongod } from '../support/mongo.ts';
-import type { NatsUserPermissions } from '../support/nats-operator.ts';
-import { startTestNats } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { startCompanyMongo, startCompanyNats, startCompanyRedis } from './company-servers.ts';
 
 type Env = Record<string, string>;

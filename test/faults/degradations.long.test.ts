@@ -12,10 +12,10 @@ import {
   type FaultyHost,
   waitUntilBackInService,
   waitUntilOutOfService,
-} from '../support/faulty-host.ts';
-import { skipWithout } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/faulty-host';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const LONG_WAIT = { limitMs: 60_000, everyMs: 500 };
 

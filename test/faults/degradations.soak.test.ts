@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipWithoutGo } from '../support/go.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { seed } from '../support/seed.ts';
-import { skipWithout } from '../support/servers.ts';
-import { skipWithoutMount } from '../support/small-disk.ts';
+import { skipWithoutGo } from '@colonnade/test-support/go';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { seed } from '@colonnade/test-support/seed';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { skipWithoutMount } from '@colonnade/test-support/small-disk';
 import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
 import type { FaultChoice } from './schedule.ts';

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RunningServer } from '@colonnade/embedded/servers';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type RunHistory, recordViolation } from './history.ts';
 import { type FaultStep, type InjectedFault, isDegradation } from './schedule.ts';
 import type { SystemUnderTest } from './system.ts';

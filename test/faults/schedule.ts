@@ -1,4 +1,4 @@
-import { createRandom, type Random } from '../support/random.ts';
+import { createRandom, type Random } from '@colonnade/test-support/random';
 
 /**
  * These faults keep a group's leader down until another server takes over. Most other faults are too short for that.

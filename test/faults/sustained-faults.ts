@@ -1,9 +1,9 @@
 // Tests that hold one fault at a time for long enough that `health` must report it.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipWithoutGo } from '../support/go.ts';
-import { seed } from '../support/seed.ts';
-import { skipWithout } from '../support/servers.ts';
+import { skipWithoutGo } from '@colonnade/test-support/go';
+import { seed } from '@colonnade/test-support/seed';
+import { skipWithout } from '@colonnade/test-support/servers';
 import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
 import { type FaultChoice, toSustainedStep } from './schedule.ts';

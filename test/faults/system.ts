@@ -14,12 +14,12 @@ import {
   startStack,
 } from '@colonnade/embedded';
 import type { RunningServer } from '@colonnade/embedded/servers';
+import { writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { generateDatabaseName } from '@colonnade/test-support/mongo';
+import { openProxyLink, type ProxyLink } from '@colonnade/test-support/proxy-link';
+import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { writeKubeconfig } from '../support/fake-webhook.ts';
-import { generateDatabaseName } from '../support/mongo.ts';
-import { openProxyLink, type ProxyLink } from '../support/proxy-link.ts';
-import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
-import { tempDir } from '../support/temp.ts';
 import type { HealthApi } from './checks/health.ts';
 import type { Degradation } from './cluster/degradations.ts';
 import { waitUntilReady } from './cluster/replicas.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
+import { type JsonRow, sendAs, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { readClock, recordMinionEvidence } from '../../services/pillar-api/src/minions/states/record.ts';
-import { type JsonRow, sendAs, sendOk } from '../support/pillar-api/review-requests.ts';
-import { startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

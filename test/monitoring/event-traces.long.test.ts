@@ -7,16 +7,16 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
+import { eventually } from '@colonnade/test-support/eventually';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { getSpanAttributes, startSpanCollector } from '@colonnade/test-support/span-collector';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { jetstream } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { createTraceState, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { NodeSDK } from '@opentelemetry/sdk-node';
 import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
-import { eventually } from '../support/eventually.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { getSpanAttributes, startSpanCollector } from '../support/span-collector.ts';
-import { startTestStack } from '../support/stack.ts';
 
 type Carrier = Record<string, string>;
 

@@ -3,9 +3,8 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { getLogFileNames, getNextRotationStamp } from '../../packages/audit-log/src/files.ts';
-import { createFaultyHost } from '../support/faulty-host.ts';
-import { createHealthClient } from '../support/health.ts';
+import { createFaultyHost } from '@colonnade/test-support/faulty-host';
+import { createHealthClient } from '@colonnade/test-support/health';
 import {
   IF_ABSENT,
   IF_MATCH_ANY,
@@ -13,10 +12,11 @@ import {
   propose,
   sendAs,
   sendOk,
-} from '../support/pillar-api/review-requests.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { getLogFileNames, getNextRotationStamp } from '../../packages/audit-log/src/files.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

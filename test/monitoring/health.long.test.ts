@@ -24,20 +24,20 @@ import {
   registerMaster,
   startStack,
 } from '@colonnade/embedded';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-usage.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, parseTlsServers } from '../../packages/service-kit/src/vitals.ts';
-import { getCliPath } from '../support/bundles.ts';
-import { createExchangeTestClient } from '../support/exchange-client.ts';
-import { createHealthClient } from '../support/health.ts';
-import { createTestCa } from '../support/pki.ts';
-import { startTestNats } from '../support/servers.ts';
-import { mountSmallDisk, skipWithoutMount } from '../support/small-disk.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const CLI = getCliPath();
 const DAY_MS = 86_400_000;

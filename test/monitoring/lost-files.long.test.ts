@@ -5,12 +5,12 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import type { HealthProblem } from '@colonnade/contracts';
-import { getCliPath } from '../support/bundles.ts';
-import { createHealthClient } from '../support/health.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { runInPipe } from '../support/terminal.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { runInPipe } from '@colonnade/test-support/terminal';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 2000 };
 

@@ -7,9 +7,9 @@ import { connectBus } from '@colonnade/bus';
 import { estateRecordOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
 import { createMasterRedisUser, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { runInProcess } from '../support/cli/in-process.ts';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { createHealthClient } from '../support/health.ts';
+import { runInProcess } from '@colonnade/test-support/cli/in-process';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createHealthClient } from '@colonnade/test-support/health';
 import {
   createToken,
   IF_ABSENT,
@@ -17,10 +17,10 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../support/pillar-api/review-requests.ts';
-import { installRelease, RELEASES } from '../support/releases.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 

@@ -10,16 +10,16 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { AUDIT_STREAM, auditSubject, buildMergerAclRules, type HealthReport } from '@colonnade/contracts';
 import { startService } from '@colonnade/embedded';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { startHealthApi } from '@colonnade/test-support/health';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { startRedisWithSentinels } from '@colonnade/test-support/redis-sentinels';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { createSentinel } from '../../services/pillar-merger/src/bridge/redis.ts';
-import { getCliPath } from '../support/bundles.ts';
-import { startHealthApi } from '../support/health.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { startRealBus } from '../support/real-bus.ts';
-import { startRedisWithSentinels } from '../support/redis-sentinels.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const CLI = getCliPath();
 

@@ -2,12 +2,17 @@ import assert from 'node:assert/strict';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { runAsOnTerminal } from '../support/cli/in-process.ts';
-import { areGenerationsIdle } from '../support/generations-idle.ts';
-import { createHealthClient } from '../support/health.ts';
-import { IF_MATCH_ANY, type JsonRow, sendAs, sendOk } from '../support/pillar-api/review-requests.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createHealthClient } from '@colonnade/test-support/health';
+import {
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 const SHORTEST_EXPIRY = { expires_in_s: 60 };

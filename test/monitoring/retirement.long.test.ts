@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { runAsOnTerminal, runInProcess } from '../support/cli/in-process.ts';
-import { seedFleetHistory } from '../support/fleet-history.ts';
+import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
+import { seedFleetHistory } from '@colonnade/test-support/fleet-history';
 import {
   createToken,
   IF_ABSENT,
   IF_MATCH_ANY,
   type JsonRow,
   sendOk,
-} from '../support/pillar-api/review-requests.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const GONE_MINIONS = ['gone', 'owner', 'protected', 'vetoed', 'zombie'];
 const ALL_MINIONS = [...GONE_MINIONS, 'live', 'off', 'rebuilt', 'recent'].sort();

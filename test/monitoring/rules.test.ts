@@ -5,10 +5,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { findOnPath } from '@colonnade/embedded/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { withHealthAlerts } from '../../scripts/dashboards/alerts.ts';
 import { renderDashboard } from '../../scripts/dashboards/grafana.ts';
 import { DASHBOARDS } from '../../scripts/dashboards/panels.ts';
-import { tempDir } from '../support/temp.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');

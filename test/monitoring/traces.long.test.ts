@@ -3,9 +3,9 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { BRIDGE_EVENT, writeBridgeRequest } from '@colonnade/contracts';
-import { startSpanCollector } from '../support/span-collector.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startSpanCollector } from '@colonnade/test-support/span-collector';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const SECRET = 'never-in-a-span';
 const collector = await startSpanCollector();

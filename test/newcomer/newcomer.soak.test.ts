@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { copyCheckout } from './copy-checkout.ts';
 
 /** Returns PATH without this test run's Node.js, which has no npm. */

@@ -9,13 +9,13 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { getToolsCacheDir } from '@colonnade/embedded/servers';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { buildForwardingPages } from '../../packages/deploy/src/moved-pages.ts';
 import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
 import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
-import { createTestAuthority } from '../support/certificates.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
 

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { Spec, Validation } from '@cyclonedx/cyclonedx-library';
 import manifest from '../../package.json' with { type: 'json' };
 import { readRelease } from '../../packages/deploy/src/hosts/release.ts';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 const dir = await tempDir('release');

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { getCliPath } from '../support/bundles.ts';
-import { tempDir } from '../support/temp.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { tempDir } from '@colonnade/test-support/temp';
 import { startAsUser } from './start-as-user.ts';
 
 test('an exchange that cannot start fails only a start that asked for it', async () => {

@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getCliPath } from '../support/bundles.ts';
-import { skipWithoutKube } from '../support/find-kube.ts';
-import { startKube } from '../support/kube.ts';
-import { createTestCa } from '../support/pki.ts';
-import { tempDir } from '../support/temp.ts';
-import { applyManifests, createClusterAdmin, writeKubeconfig } from '../support/tls-rotator/harness.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { startKube } from '@colonnade/test-support/kube';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { tempDir } from '@colonnade/test-support/temp';
+import {
+  applyManifests,
+  createClusterAdmin,
+  writeKubeconfig,
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from './start-as-user.ts';
 
 test('start --kubeconfig warns of a cluster without the manifests, and rotates once they are applied', {

@@ -7,11 +7,11 @@ import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectBridge } from '@colonnade/embedded';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { getCliPath } from '../support/bundles.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { startAsUser } from './start-as-user.ts';
 
 const dir = await tempDir('start');

@@ -13,7 +13,7 @@ import {
   runCommand,
   withProgress,
 } from '@colonnade/embedded/servers';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 
 export type StockSystem = AsyncDisposable & {
   /** The folder in which commands start, as this machine sees it. */

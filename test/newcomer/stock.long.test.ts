@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { findFreePort, findMirror } from '@colonnade/embedded/servers';
-import { soakTest } from '../support/soak-test.ts';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { copyBuiltPackage, copyCheckout } from './copy-checkout.ts';
 import { openStockSystem } from './stock-system.ts';
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { tempDir } from '@colonnade/test-support/temp';
+import { type CommandOutput, type CommandRunner, runPageExamples } from '@colonnade/test-support/transcript';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
-import { tempDir } from '../support/temp.ts';
-import { type CommandOutput, type CommandRunner, runPageExamples } from '../support/transcript.ts';
 import { copyBuiltPackage } from './copy-checkout.ts';
 import { startAsUser } from './start-as-user.ts';
 

@@ -1,10 +1,10 @@
 import { readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { findFreePort } from '../support/free-port.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyRedisLibrary } from '../support/salt.ts';
-import { tempDir } from '../support/temp.ts';
-import { type CommandOutput, type CommandRunner, runPageExamples } from '../support/transcript.ts';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
+import { tempDir } from '@colonnade/test-support/temp';
+import { type CommandOutput, type CommandRunner, runPageExamples } from '@colonnade/test-support/transcript';
 import { startAsUser } from './start-as-user.ts';
 
 /**

@@ -4,6 +4,12 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { getCaseCount, isSoakTest } from '@colonnade/test-support/generated-cases';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
+import { seed } from '@colonnade/test-support/seed';
+import { startTestStack } from '@colonnade/test-support/stack';
 import {
   isMapping,
   orderedEntries,
@@ -14,12 +20,6 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
-import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
-import { getCaseCount, isSoakTest } from '../support/generated-cases.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyRedisLibrary } from '../support/salt.ts';
-import { seed } from '../support/seed.ts';
-import { startTestStack } from '../support/stack.ts';
 import { createKeyring } from './keyring.ts';
 import { createRandomEstate, MASTER } from './random-estate.ts';
 

@@ -1,9 +1,9 @@
 import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
+import { fc } from '@colonnade/test-support/property';
+import { createRandom, type Random } from '@colonnade/test-support/random';
 import { fromPlain, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { createMarker, formatReference, listMarkers, valueToOutline } from '@colonnade/value/outline';
-import { arbitraryValue } from '../support/arbitrary-value.ts';
-import { fc } from '../support/property.ts';
-import { createRandom, type Random } from '../support/random.ts';
 
 // An estate as the records of an import. Its scopes share a few names and keys, so that their layers overlap.
 

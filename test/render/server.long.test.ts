@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { fromPlain } from '@colonnade/value';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
-import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
-import { runAsOnTerminal } from '../support/cli/in-process.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { createKeyring } from './keyring.ts';
 
 test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 600_000 }, async (t) => {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const CHECK_NAMES = '#!/bin/sh\n! grep -q colonnade: "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\n';
 const REJECT_SHOP = '#!/bin/sh\n! grep -q shop "$RUDDER_POLICIES_DIRECTORY_NEW/colonnade-collections.json"\n';

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { runInProcess } from '@colonnade/test-support/cli/in-process';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { parseDocument } from 'yaml';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from '../console/browser.ts';
 import { addUser } from '../console/estate.ts';
-import { runInProcess } from '../support/cli/in-process.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { fc } from '../support/property.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
 
 type Edit =
   | { host: string; collections: string[] }

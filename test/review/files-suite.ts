@@ -7,14 +7,19 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '@colonnade/test-support/cli/harness';
+import { openShell, splitWords } from '@colonnade/test-support/cli/shell';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { runInPipe } from '@colonnade/test-support/terminal';
 import { toPlain } from '@colonnade/value';
 import { parse } from 'yaml';
-import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from '../support/cli/harness.ts';
-import { openShell, splitWords } from '../support/cli/shell.ts';
-import { startOidcIssuer } from '../support/oidc/issuer.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { runInPipe } from '../support/terminal.ts';
 import { testGitSecrets } from './git-secrets-steps.ts';
 
 const SECRET = 'correct-horse-battery';

@@ -4,6 +4,8 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   asOutlineYaml,
   editOutlineYaml,
@@ -11,8 +13,6 @@ import {
   stringifyOrdered,
   type ValueObject,
 } from '@colonnade/value';
-import { buildGo, skipWithoutGo } from '../support/go.ts';
-import { tempDir } from '../support/temp.ts';
 
 const skip = skipWithoutGo();
 const read = (text: string) => asOutlineYaml(text).value as ValueObject;

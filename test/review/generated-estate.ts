@@ -1,5 +1,5 @@
 import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
-import type { Random } from '../support/random.ts';
+import type { Random } from '@colonnade/test-support/random';
 
 // A small estate as files, and random edits to it. There are few names and keys, so that layers overlap.
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TestCli } from '../support/cli/harness.ts';
+import type { TestCli } from '@colonnade/test-support/cli/harness';
 
 /** The tools of the files suite, whose repository `main` owns the whole estate. */
 export type TestRepository = {

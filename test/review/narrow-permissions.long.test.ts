@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { type ApiClient, type BridgeClient, createApiClient } from '@colonnade/embedded';
-import { sendPlain, toPlainBody } from '../support/pillar-api/harness.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 type Row = Record<string, unknown>;
 

@@ -4,17 +4,17 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { COLLECTIONS_KEY, decodeTree, type Effects, zPlan } from '@colonnade/contracts';
+import { createBundledCli, getStackEnv, type TestCli } from '@colonnade/test-support/cli/harness';
+import { openShell } from '@colonnade/test-support/cli/shell';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import { createRandom } from '@colonnade/test-support/random';
+import type { SaltVersion } from '@colonnade/test-support/salt';
+import { seed } from '@colonnade/test-support/seed';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { parseValue, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { diffValues } from '../../services/pillar-api/src/history/diff.ts';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
-import { createBundledCli, getStackEnv, type TestCli } from '../support/cli/harness.ts';
-import { openShell } from '../support/cli/shell.ts';
-import { getCaseCount } from '../support/generated-cases.ts';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
-import { createRandom } from '../support/random.ts';
-import type { SaltVersion } from '../support/salt.ts';
-import { seed } from '../support/seed.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import {
   EDITS,
   type GeneratedEstate,

@@ -5,14 +5,19 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '@colonnade/test-support/cli/harness';
+import { openShell, splitWords } from '@colonnade/test-support/cli/shell';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from '../support/cli/harness.ts';
-import { openShell, splitWords } from '../support/cli/shell.ts';
-import { startOidcIssuer } from '../support/oidc/issuer.ts';
-import { sendPlain, toPlainBody } from '../support/pillar-api/harness.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 const SECRET = 'correct-horse-battery';
 const AUDIENCE = 'https://pillars.example';

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary, type SaltVersion } from '@colonnade/test-support/salt';
 import { parseValue, type ValueObject } from '@colonnade/value';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyRedisLibrary, type SaltVersion } from '../support/salt.ts';
 
 const here = import.meta.dirname;
 

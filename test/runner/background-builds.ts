@@ -1,8 +1,8 @@
 import path from 'node:path';
 import type { ReportProgress } from '@colonnade/embedded/servers';
-import { findKube } from '../support/find-kube.ts';
-import { buildGo, skipWithoutGo } from '../support/go.ts';
-import { ensureVenv, readRequirements, skipWithoutSalt } from '../support/python.ts';
+import { findKube } from '@colonnade/test-support/find-kube';
+import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
+import { ensureVenv, readRequirements, skipWithoutSalt } from '@colonnade/test-support/python';
 import { isLongTestFile, isSoakTestFile } from './select-files.ts';
 
 /** Folders of slow tests, each with the Go program that they need. */

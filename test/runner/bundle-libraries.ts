@@ -5,10 +5,10 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
+import { tempDir } from '@colonnade/test-support/temp';
 import { build, type PluginBuild, stop } from 'esbuild';
 import { DIRECT_IMPORTS_PLUGIN } from '../../scripts/bundle/direct-imports.ts';
 import { BUNDLE_OPTIONS, ENGLISH_ONLY_PLUGIN, wrapForWarmStart } from '../../scripts/bundle/options.ts';
-import { tempDir } from '../support/temp.ts';
 import { WRITER_HOST } from './threads.ts';
 
 type Library = {

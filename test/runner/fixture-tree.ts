@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 
 /** Without these, a runner behaves the same whichever run the test itself is part of. */
 const {

@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { startJanitor } from '../support/janitor.ts';
-import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { startJanitor } from '@colonnade/test-support/janitor';
+import { skipWithoutNodes, startNetwork } from '@colonnade/test-support/kube-nodes/network';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { buildTestSource, createFixtureTree } from './fixture-tree.ts';
 
 const FILE = 'test/hosts.test.ts';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const launcher = path.join(import.meta.dirname, 'node-in-own-session.sh');
 /** Prints its own pid, its session, and the pid of a child that it leaves running. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipWithoutPrograms } from '../support/programs.ts';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { createFixtureTree } from './fixture-tree.ts';
 import { parseRunOptions } from './options.ts';
 import { planRun } from './plan.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkTestResults } from '../../scripts/release/check-results.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { buildTestSource, createFixtureTree, SOAK_SWITCH } from './fixture-tree.ts';
 import { RESULTS_FILE, readResults } from './results.ts';
 

@@ -4,7 +4,7 @@ import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ReportProgress } from '@colonnade/embedded/servers';
-import { seed as defaultSeed } from '../support/seed.ts';
+import { seed as defaultSeed } from '@colonnade/test-support/seed';
 import { trackCpuUsage } from './cpu-usage.ts';
 import { parseRunOptions, type RunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { SOAK_SWITCH } from './fixture-tree.ts';
 import { parseRunOptions } from './options.ts';
 import { selectFiles } from './select-files.ts';

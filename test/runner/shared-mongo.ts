@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import type { ReportProgress } from '@colonnade/embedded/servers';
-import { startReplicaSet } from '../support/replica-set.ts';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { isSoakTestFile } from './select-files.ts';
 
 /**

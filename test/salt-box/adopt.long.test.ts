@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createMasterRedisUser, registerOrRenewMaster } from '@colonnade/embedded';
+import { writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { skipWithoutMongo } from '@colonnade/test-support/mongo';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { type Db, ObjectId } from 'mongodb';
-import { writePrivateFile } from '../support/cli/harness.ts';
-import { skipWithoutMongo } from '../support/mongo.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { type SaltBoxChannel, startSaltBoxChannel } from './channel.ts';
 import { testChannel } from './channel-suite.ts';
 import {

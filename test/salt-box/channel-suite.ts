@@ -5,12 +5,12 @@ import path from 'node:path';
 import { before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ServiceProcess } from '@colonnade/embedded';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import type { TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { createRedis } from '../../services/pillar-merger/src/bridge/redis.ts';
-import { createHealthClient } from '../support/health.ts';
-import { soakTest } from '../support/soak-test.ts';
-import type { TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 import {
   type ChannelReply,
   connectAdmin,

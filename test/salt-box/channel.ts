@@ -5,11 +5,11 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { RedisServer } from '@colonnade/embedded/servers';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { Redis } from 'ioredis';
-import { createTestAuthority } from '../support/certificates.ts';
-import { findFreePort } from '../support/free-port.ts';
-import { startTestRedis } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
 import { ensureSaltBoxPython } from './database.ts';
 
 export type PillarQuery = { master: string; minion_id: string; pillarenv?: string };

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { isMapping, orderedEntries, parseValue, type Value } from '@colonnade/value';
 import { type Db, Double, Int32, Long, ObjectId } from 'mongodb';
-import { ensureVenv, readRequirements } from '../support/python.ts';
 
 /** A small estate in Salt.Box's storage format, and the pillars that its minions get. */
 

@@ -1,7 +1,7 @@
+import { createBundledCli, getStackEnv, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { buildStoreEnv, startTestMongo } from '@colonnade/test-support/mongo';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { MongoClient } from 'mongodb';
-import { createBundledCli, getStackEnv, writePrivateFile } from '../support/cli/harness.ts';
-import { buildStoreEnv, startTestMongo } from '../support/mongo.ts';
-import { startTestStack } from '../support/stack.ts';
 import { SALT_BOX_KEY, seedSaltBox } from './database.ts';
 
 export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;

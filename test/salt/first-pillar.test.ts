@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { compilePillar } from '../support/compile-pillar.ts';
-import { skipWithoutSalt } from '../support/python.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
+import { compilePillar } from '@colonnade/test-support/compile-pillar';
+import { skipWithoutSalt } from '@colonnade/test-support/python';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const MODULES = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
 

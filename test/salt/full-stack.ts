@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files';
+import { skipWithoutSalt } from '@colonnade/test-support/python';
+import type { SaltOptions } from '@colonnade/test-support/salt';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { runInPipe } from '@colonnade/test-support/terminal';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { getCliPath } from '../support/bundles.ts';
-import { generateByteExactFiles } from '../support/byte-exact-files.ts';
-import { skipWithoutSalt } from '../support/python.ts';
-import type { SaltOptions } from '../support/salt.ts';
-import { skipWithout } from '../support/servers.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { runInPipe } from '../support/terminal.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { checkOldModule, checkTwoSealedHosts } from './other-hosts.ts';
 import {
   type BridgeConnection,

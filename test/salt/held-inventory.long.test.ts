@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { createBundledCli, getStackEnv } from '../support/cli/harness.ts';
-import { openShell, type Shell } from '../support/cli/shell.ts';
-import { type Salt, startSalt } from '../support/salt.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { openShell, type Shell } from '@colonnade/test-support/cli/shell';
+import { type Salt, startSalt } from '@colonnade/test-support/salt';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { findSaltSkipReason } from './full-stack.ts';
 
 /** Sorts before `OTHER`, because the runner sends inventories in the order of their IDs. */

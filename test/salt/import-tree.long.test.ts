@@ -5,12 +5,12 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { BridgeClient } from '@colonnade/embedded';
+import { writeCli } from '@colonnade/test-support/bundles';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { runInPipe } from '@colonnade/test-support/terminal';
 import { parseValue, toPlain } from '@colonnade/value';
-import { writeCli } from '../support/bundles.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { startTestStack, type TestStack } from '../support/stack.ts';
-import { type TempDir, tempDir } from '../support/temp.ts';
-import { runInPipe } from '../support/terminal.ts';
 
 /**
  * Runs the commands in the migration guide verbatim, and compares the results with what Salt gave its minions before.

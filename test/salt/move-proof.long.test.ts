@@ -5,12 +5,12 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { getCaseCount } from '../support/generated-cases.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyRedisLibrary } from '../support/salt.ts';
-import { seed } from '../support/seed.ts';
-import { startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
+import { seed } from '@colonnade/test-support/seed';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { findSaltSkipReason } from './full-stack.ts';
 
 const here = import.meta.dirname;

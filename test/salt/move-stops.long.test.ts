@@ -1,5 +1,5 @@
 import { test } from 'node:test';
-import { RELEASES, unpackRelease } from '../support/releases.ts';
+import { RELEASES, unpackRelease } from '@colonnade/test-support/releases';
 import { findSaltSkipReason } from './full-stack.ts';
 import { runTrees } from './run-trees.ts';
 

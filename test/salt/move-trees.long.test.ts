@@ -1,6 +1,6 @@
 import { test } from 'node:test';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { RELEASES, unpackRelease } from '../support/releases.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { RELEASES, unpackRelease } from '@colonnade/test-support/releases';
 import { findSaltSkipReason } from './full-stack.ts';
 import { runTrees } from './run-trees.ts';
 

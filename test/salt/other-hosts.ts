@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { compilePillar } from '../support/compile-pillar.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { LAST_RELEASE, RELEASES, unpackRelease } from '../support/releases.ts';
-import { REPO_ROOT } from '../support/repo-root.ts';
+import { compilePillar } from '@colonnade/test-support/compile-pillar';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { LAST_RELEASE, RELEASES, unpackRelease } from '@colonnade/test-support/releases';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { MINION, type SaltScenario, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };

@@ -4,12 +4,12 @@ import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
+import { readSaltLogs, type Salt, startSalt } from '@colonnade/test-support/salt';
+import { enrollMaster } from '@colonnade/test-support/shared-files';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
-import { readSaltLogs, type Salt, startSalt } from '../support/salt.ts';
-import { enrollMaster } from '../support/shared-files.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { findSaltSkipReason } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 

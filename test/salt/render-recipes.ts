@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { openShell } from '@colonnade/test-support/cli/shell';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import type { Salt, SaltVersion } from '@colonnade/test-support/salt';
 import { parse } from 'yaml';
-import { createBundledCli } from '../support/cli/harness.ts';
-import { openShell } from '../support/cli/shell.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import type { Salt, SaltVersion } from '../support/salt.ts';
 
 type Files = Readonly<Record<string, string>>;
 

@@ -4,6 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   attachRawJson,
   parseValue,
@@ -14,9 +17,6 @@ import {
 } from '@colonnade/value';
 import { valueToOutline } from '@colonnade/value/outline';
 import { writePillarTree } from '../../packages/cli/src/render/tree.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { tempDir } from '../support/temp.ts';
 
 const IDS = ['web.1', 'Web.1', 'web_1', '*', "[a] or {{ 7 }}'#", 'init', '0123', 'İ😀', 'ü'.repeat(120)];
 const STRINGS = [

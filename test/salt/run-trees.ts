@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { createBundledCli } from '../support/cli/harness.ts';
-import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyRedisLibrary } from '../support/salt.ts';
-import { startTestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
+import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const here = import.meta.dirname;
 

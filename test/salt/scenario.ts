@@ -9,9 +9,9 @@ import {
   type SaltOptions,
   type SaltResult,
   startSalt,
-} from '../support/salt.ts';
-import { findSecretLeaks } from '../support/secret-leaks.ts';
-import { waitFor } from '../support/wait-for.ts';
+} from '@colonnade/test-support/salt';
+import { findSecretLeaks } from '@colonnade/test-support/secret-leaks';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 /** The bridge's address, and the credentials that a Salt master uses for it. */
 export type BridgeConnection = {

@@ -5,10 +5,10 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { isSoakTest } from '../support/generated-cases.ts';
-import { copyRedisLibrary } from '../support/salt.ts';
-import { createEstateWriter, type TestStack } from '../support/stack.ts';
-import { tempDir } from '../support/temp.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const run = promisify(execFile);
 const SSHD = '/usr/sbin/sshd';

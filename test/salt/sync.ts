@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Salt } from '../support/salt.ts';
+import type { Salt } from '@colonnade/test-support/salt';
 
 /**
  * Checks that routine syncs and cache clears do not remove the installed modules, which would leave Salt running with

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { type Salt, startSalt } from '../support/salt.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { startSpanCollector } from '../support/span-collector.ts';
-import { createEstateWriter, startTestStack } from '../support/stack.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { type Salt, startSalt } from '@colonnade/test-support/salt';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { startSpanCollector } from '@colonnade/test-support/span-collector';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { findSaltSkipReason } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 

@@ -1,4 +1,4 @@
-import type { Value, ValueObject } from '../../packages/value/src/value.ts';
+import type { Value, ValueObject } from '@colonnade/value';
 import { fc } from './property.ts';
 
 const INTEGER_EDGE_CASES = [

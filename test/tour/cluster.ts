@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, runCommand } from '@colonnade/embedded/servers';
-import { installFromConda } from '../support/conda.ts';
-import { writeKubeconfig } from '../support/fake-webhook.ts';
-import { findKube } from '../support/find-kube.ts';
-import { type Kube, startKube } from '../support/kube.ts';
+import { installFromConda } from '@colonnade/test-support/conda';
+import { writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { findKube } from '@colonnade/test-support/find-kube';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
 import type { Narrator } from './narrator.ts';
 import { getErrorMessage, MissingProgram } from './run-steps.ts';
 

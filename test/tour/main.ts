@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { findServers, NATS_SERVER_SPEC, REDIS_SERVER_SPEC } from '@colonnade/embedded/servers';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { startTourInstallation, type TourInstallation } from './installation.ts';
 import { createNarrator } from './narrator.ts';
 import { formatSummary, getErrorMessage, hasFailed, runSteps } from './run-steps.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { tempDir } from '../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createNarrator } from './narrator.ts';
 import { formatSummary, hasFailed, MissingProgram, runSteps } from './run-steps.ts';
 import { createShell, type TourShell } from './shell.ts';

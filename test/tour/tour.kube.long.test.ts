@@ -5,10 +5,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { startChild } from '@colonnade/embedded/servers';
-import { skipWithoutKube } from '../support/find-kube.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { extractMatch } from './shell.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');

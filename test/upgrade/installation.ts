@@ -11,13 +11,13 @@ import {
   registerMaster,
 } from '@colonnade/embedded';
 import type { NatsServer } from '@colonnade/embedded/servers';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
+import { startTestNats, startTestRedis } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createBalancer } from '../faults/cluster/balancer.ts';
 import { provision, resolveReleaseProgram, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
 import { addObserverUser, connectNatsObserver } from '../faults/nats-observer.ts';
 import type { ObservedSystem } from '../faults/system.ts';
-import { REPO_ROOT } from '../support/repo-root.ts';
-import { startTestNats, startTestRedis } from '../support/servers.ts';
-import { waitFor } from '../support/wait-for.ts';
 
 /**
  * Installs a release using its own files, with two processes of each service. Disposing of `owner` stops everything.

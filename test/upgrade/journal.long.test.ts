@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
+import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
+import { ModelNode } from '@colonnade/test-support/tls-rotator/model-node';
 import type * as Facts from '../../services/tls-rotator/src/rules/node-facts.ts';
 import type * as Machine from '../../services/tls-rotator/src/rules/node-state-machine.ts';
-import { installRelease, LAST_RELEASE } from '../support/releases.ts';
-import { ModelNode } from '../support/tls-rotator/model-node.ts';
 
 const FIRST: Machine.NodePlan = {
   attempt: 'first',

@@ -1,4 +1,4 @@
-import { LAST_RELEASE } from '../support/releases.ts';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { testKeyCompatibility } from './keys.ts';
 
 testKeyCompatibility(LAST_RELEASE);

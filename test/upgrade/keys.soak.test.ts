@@ -1,4 +1,4 @@
-import { RELEASES } from '../support/releases.ts';
+import { RELEASES } from '@colonnade/test-support/releases';
 import { testKeyCompatibility } from './keys.ts';
 
 testKeyCompatibility(RELEASES['0.3']);

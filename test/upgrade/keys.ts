@@ -6,13 +6,13 @@ import path from 'node:path';
 import { test } from 'node:test';
 import type * as Contracts from '@colonnade/contracts';
 import type * as Seals from '@colonnade/contracts/bridge-seal';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { createRecoveryKey, runShellIn } from '@colonnade/test-support/protectors';
+import { installRelease } from '@colonnade/test-support/releases';
+import { tempDir } from '@colonnade/test-support/temp';
 import * as deploy from '../../packages/deploy/src/index.ts';
 import { loadRootKey } from '../../packages/deploy/src/root-key/keys.ts';
 import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
-import { skipWithoutPrograms } from '../support/programs.ts';
-import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
-import { installRelease } from '../support/releases.ts';
-import { tempDir } from '../support/temp.ts';
 
 // These types use the names that the releases export.
 type ReleasedContracts = {

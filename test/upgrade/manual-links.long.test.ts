@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { RELEASES } from '@colonnade/test-support/releases';
+import { tempDir } from '@colonnade/test-support/temp';
 import { writeRelease } from '../../packages/deploy/src/release-files.ts';
 import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
 import { listHeadingAnchors } from '../../scripts/checks/links.ts';
-import { RELEASES } from '../support/releases.ts';
-import { tempDir } from '../support/temp.ts';
 
 const SHIPPED = ['infra', 'packages', 'services', 'scripts/bootstrap', ':!*.md', ':!*.test.*', ':!*/test/*'];
 

@@ -2,9 +2,14 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import { assertProblem, sendPlain, startApiWorld, toPlainBody } from '../support/pillar-api/harness.ts';
-import { installRelease, RELEASES } from '../support/releases.ts';
-import { waitFor } from '../support/wait-for.ts';
+import {
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '@colonnade/test-support/pillar-api/harness';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const release = await installRelease(RELEASES['0.3']);
 const main = path.join(release, 'services/pillar-api/src/main.ts');

@@ -12,8 +12,8 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { createFixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import type { Value } from '@colonnade/value';
-import { installRelease, RELEASES } from '../support/releases.ts';
 
 // Runs the release's own code against a stored outline. The current keyring stands in for crypto-kms.
 

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { LIMITS, masterRedisUser } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
-import { waitFor } from '../support/wait-for.ts';
 
 /**
  * Requests a pillar over Redis. It keeps trying, because a new master's Redis user takes a moment to appear.

@@ -3,8 +3,13 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
 import { copyStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../support/mongo.ts';
-import { assertProblem, sendPlain, startApiWorld, toPlainBody } from '../support/pillar-api/harness.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import {
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   acknowledge,
@@ -19,9 +24,9 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from '../support/pillar-api/review-requests.ts';
-import { installRelease, RELEASES } from '../support/releases.ts';
-import { tempDir } from '../support/temp.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const release = await installRelease(RELEASES['0.2']);
 const releasedStore = await import(path.join(release, 'packages/estate-store/src/index.ts'));

@@ -1,4 +1,4 @@
-import { RELEASES } from '../support/releases.ts';
+import { RELEASES } from '@colonnade/test-support/releases';
 import { testRollingUpgrade } from './rolling.ts';
 
 testRollingUpgrade(RELEASES['0.1'], 'sqlite');

@@ -1,4 +1,4 @@
-import { LAST_RELEASE } from '../support/releases.ts';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { testRollingUpgrade } from './rolling.ts';
 
 testRollingUpgrade(LAST_RELEASE, 'sqlite');

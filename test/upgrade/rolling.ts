@@ -1,19 +1,19 @@
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
+import { skipWithoutGo } from '@colonnade/test-support/go';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { installRelease } from '@colonnade/test-support/releases';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkRun } from '../faults/checks/check-run.ts';
 import { waitUntilReady } from '../faults/cluster/replicas.ts';
 import { assertNoViolations, createHistory, type RunHistory } from '../faults/history.ts';
 import { startClients } from '../faults/run.ts';
 import type { StoreKind } from '../faults/system.ts';
 import { buildCanary } from '../faults/workload/estate.ts';
-import { skipWithoutGo } from '../support/go.ts';
-import { skipWithoutMongod } from '../support/mongo.ts';
-import { installRelease } from '../support/releases.ts';
-import { startReplicaSet } from '../support/replica-set.ts';
-import { REPO_ROOT } from '../support/repo-root.ts';
-import { skipWithout } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
 import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './smoke-checks.ts';
 

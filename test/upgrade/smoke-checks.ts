@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { LIMITS } from '@colonnade/contracts';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
-import { waitFor } from '../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 /** Read requests that make pillar-api call another service. */
 const READS = [

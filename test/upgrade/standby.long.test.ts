@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { LONG_WAIT, prepareHosts } from '../support/hook-runner/hosts.ts';
-import { installRelease, LAST_RELEASE, RELEASES } from '../support/releases.ts';
-import { soakTest } from '../support/soak-test.ts';
-import { waitFor } from '../support/wait-for.ts';
+import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
+import { installRelease, LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const STANDBY = { HOOKS_FAILOVER: 'standby' };
 const FIRST = { HOOKS_FAILOVER: 'first' };

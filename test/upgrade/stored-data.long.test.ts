@@ -1,4 +1,4 @@
-import { LAST_RELEASE } from '../support/releases.ts';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { testStoredData } from './stored-data.ts';
 
 testStoredData(LAST_RELEASE);

@@ -1,4 +1,4 @@
-import { RELEASES } from '../support/releases.ts';
+import { RELEASES } from '@colonnade/test-support/releases';
 import { testStoredData } from './stored-data.ts';
 
 testStoredData(RELEASES['0.3']);

@@ -4,14 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type Clock, LINK_CLAIM_PREFIX, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { buildPeopleConfig, signInAs } from '../deploy/oidc-sign-in.ts';
 import { startAsUser } from '../newcomer/start-as-user.ts';
-import { getCliPath } from '../support/bundles.ts';
-import { type OidcIssuer, startOidcIssuer } from '../support/oidc/issuer.ts';
-import { installRelease, RELEASES } from '../support/releases.ts';
-import { skipWithout } from '../support/servers.ts';
-import { tempDir } from '../support/temp.ts';
-import { waitFor } from '../support/wait-for.ts';
 import { requestPillar } from './request-pillar.ts';
 
 /** `as_lead` and `as_master` run a command with an API token, and `as_ann` with the approver's sign-in. */

@@ -4,7 +4,7 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { getLogFileNames } from './files.ts';
 import { CHAIN_START, computeNextHead, formatHeader, formatRecord, JOURNAL_FORMAT } from './journal.ts';
 import { findNewestEvents } from './newest-first.ts';

@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
-import { createRandom } from '../../../test/support/random.ts';
-import { seed } from '../../../test/support/seed.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
+import { createRandom } from '@colonnade/test-support/random';
+import { seed } from '@colonnade/test-support/seed';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createReloadingWebhookClient } from '../src/reloading-client.ts';
 
 const FILE_COUNT = 300;

@@ -3,7 +3,6 @@ import { Readable } from 'node:stream';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decodeAuditMessage } from '@colonnade/contracts';
-import type { FastifyInstance } from 'fastify';
 import {
   compileTestPolicy,
   type RealBus,
@@ -14,8 +13,9 @@ import {
   startApp,
   startRealBus,
   type TestApp,
-} from '../../../test/support/audit/app.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/app';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import type { FastifyInstance } from 'fastify';
 
 let bus: RealBus;
 let api: Bus;

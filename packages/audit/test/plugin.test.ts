@@ -6,7 +6,6 @@ import { PassThrough } from 'node:stream';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import type { AuditEvent } from '@colonnade/contracts';
-import type { FastifyInstance } from 'fastify';
 import {
   compileTestPolicy,
   createRecordingTelemetry,
@@ -18,9 +17,10 @@ import {
   startRealBus,
   type TestApp,
   zTestBody,
-} from '../../../test/support/audit/app.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/app';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import type { FastifyInstance } from 'fastify';
 import { openPolicySource } from '../src/index.ts';
 
 let bus: RealBus;

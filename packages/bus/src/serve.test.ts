@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startTestNats } from '@colonnade/test-support/servers';
 import { connect } from '@nats-io/transport-node';
-import { startTestNats } from '../../../test/support/servers.ts';
 import { serve } from './serve.ts';
 
 test('a service may try again if its connection drops while it subscribes', async (t) => {

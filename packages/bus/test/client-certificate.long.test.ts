@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { inboxPrefix } from '@colonnade/contracts';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect } from '@nats-io/transport-node';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { collectVitals } from '../src/vitals.ts';
 
 test("a service's vitals list its client certificate with its other certificates, even on standby", async () => {

@@ -13,12 +13,12 @@ import {
   startCall,
   taskStateSubject,
 } from '@colonnade/contracts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { skipWithout } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const CLI = getCliPath();
 const WAIT = { limitMs: 60_000 };

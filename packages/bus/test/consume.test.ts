@@ -11,9 +11,9 @@ import {
   kmsMac,
   startCall,
 } from '@colonnade/contracts';
+import { disableRedelivery, type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { disableRedelivery, type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
 

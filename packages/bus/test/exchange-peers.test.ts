@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
 import { connectExchange, type Publication, renderExchangeAccounts } from '@colonnade/bus';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect } from '@nats-io/transport-node';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const SHOP = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false };
 const EXCHANGE_OPTIONS = {

@@ -2,6 +2,9 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
 import { BUS_USERS, ENDPOINTS, eventSubject, serviceEventSubject } from '@colonnade/contracts';
+import { isPermissionDenied } from '@colonnade/test-support/bus-refusal';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstream } from '@nats-io/jetstream';
 import {
   type ConnectionOptions,
@@ -9,9 +12,6 @@ import {
   type NatsConnection,
   nkeyAuthenticator,
 } from '@nats-io/transport-node';
-import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { deriveExchangeUserKey, type InternalAccount } from '../src/exchange/keys.ts';
 
 const key = crypto.randomUUID();

@@ -9,13 +9,13 @@ import { connect as connectTls } from 'node:tls';
 import { connectBus, createUserNkey, renderProductionNatsConfig } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { findNatsServer, type NatsServer, startNats } from '@colonnade/embedded/servers';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { type CertificateFiles, createTestAuthority } from '@colonnade/test-support/certificates';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { skipWithout, startTestNats } from '@colonnade/test-support/servers';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { skipWithout, startTestNats } from '../../../test/support/servers.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 

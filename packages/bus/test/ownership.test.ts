@@ -15,10 +15,10 @@ import {
   serviceHooksConsumer,
   TASK_STATES_STREAM,
 } from '@colonnade/contracts';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { MIB, startSharedAccount } from './shared-account.ts';
 
 /** @returns the subject of the first message, or the first failure */

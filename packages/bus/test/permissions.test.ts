@@ -17,9 +17,9 @@ import {
   serviceEventSubject,
   startCall,
 } from '@colonnade/contracts';
+import { isPermissionDenied } from '@colonnade/test-support/bus-refusal';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
 /** Subjects other than endpoints that would be dangerous in the wrong hands. */
 const DANGEROUS_SUBJECTS = [

@@ -10,9 +10,9 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { buildApiRole, buildMergerRole } from '@colonnade/estate-store';
+import { getProgramPath } from '@colonnade/test-support/bundles';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import { getProgramPath } from '../../../test/support/bundles.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
 const SCRIPT = path.join(import.meta.dirname, '../../../scripts/provision.ts');
 const DONE = 'streams and consumers are as they should be\n';

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import type { ColonnadeError } from '@colonnade/contracts';
+import { skipWithout, startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect } from '@nats-io/transport-node';
-import { skipWithout, startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { watchConnection } from '../src/connect.ts';
 
 const logger = { info: () => {}, warn: () => {}, error: () => {} };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectBus, createUserNkey } from '@colonnade/bus';
-import { startNatsCluster } from '../../../test/support/nats-cluster.ts';
+import { startNatsCluster } from '@colonnade/test-support/nats-cluster';
 import { MIB, STREAM_SIZES } from './shared-account.ts';
 
 test("in a cluster, every copy counts toward the account's space, and a single copy gets a warning", async () => {

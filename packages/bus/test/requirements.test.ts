@@ -8,9 +8,9 @@ import {
   kmsJwks,
   startCall,
 } from '@colonnade/contracts';
-import { createNatsOperator } from '../../../test/support/nats-operator.ts';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { createNatsOperator } from '@colonnade/test-support/nats-operator';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { MIB, STREAM_SIZES, startSharedAccount } from './shared-account.ts';
 
 test('provisioning lists every limit of the account that is too low, and changes nothing', async () => {

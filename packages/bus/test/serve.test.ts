@@ -13,10 +13,10 @@ import {
   missingRecordOptions,
   startCall,
 } from '@colonnade/contracts';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { headers, type Msg, type NatsConnection } from '@nats-io/transport-node';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const HEX = 'ab'.repeat(32);
 const LONG_TIMEOUT_MS = 30_000;

@@ -9,13 +9,13 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { findNatsServer, startChild } from '@colonnade/embedded/servers';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { skipWithout } from '../../../test/support/servers.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 

@@ -1,8 +1,8 @@
 import { connectBus, connectService, createUserNkey, type StreamSettings } from '@colonnade/bus';
 import { BUS_USERS, type BusUser, getBusPermissions } from '@colonnade/contracts';
+import { startTestNats } from '@colonnade/test-support/servers';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { startTestNats } from '../../../test/support/servers.ts';
 
 export const MIB = 1024 ** 2;
 export const STREAM_SIZES = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB };

@@ -21,9 +21,9 @@ import {
   TASK_STATES_STREAM,
   taskStateSubject,
 } from '@colonnade/contracts';
+import { isPermissionDenied } from '@colonnade/test-support/bus-refusal';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { isPermissionDenied } from '../../../test/support/bus-refusal.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 
 /**
  * The access that docs/reference/compromise.md promises for each user's nkey, written out by hand. Anything not listed

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { AUDIT_STREAM, auditSubject, EVENTS_STREAM, kmsSeal } from '@colonnade/contracts';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, DeliverPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 /** A request to encrypt a value, as it appears on the bus. */
 const SEAL_REQUEST = '{"items":[{"value":"correct horse"}]}';

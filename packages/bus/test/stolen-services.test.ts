@@ -12,8 +12,8 @@ import {
   startCall,
   tlsPlan,
 } from '@colonnade/contracts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };

@@ -13,9 +13,9 @@ import {
   STREAMS,
   startCall,
 } from '@colonnade/contracts';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { planStreams } from '../src/provision.ts';
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };

@@ -11,8 +11,8 @@ import {
   renderNatsConfig,
 } from '@colonnade/bus';
 import { ALL_PEERS, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const MIB = 1024 * 1024;
 const logger = { info() {}, warn() {}, error() {} };

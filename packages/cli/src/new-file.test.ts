@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { writeNewFile } from './new-file.ts';
 
 const NOBODY = 65_534;

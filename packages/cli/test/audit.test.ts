@@ -11,9 +11,9 @@ import {
   getLogFileNames,
   JOURNAL_FORMAT,
 } from '@colonnade/audit-log';
-import { createBundledCli, type TestCli, writePrivateFile } from '../../../test/support/cli/harness.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
+import { createBundledCli, type TestCli, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 
 const skip = skipWithoutPrograms('python3');
 

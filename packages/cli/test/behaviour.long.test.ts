@@ -13,10 +13,10 @@ import {
   getStackEnv,
   type TestCli,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/cli/harness';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const root = { tgt_type: 'root' };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { AUDIT_KUBE_STEPS } from '../../../test/support/cli/audit-kube-steps.ts';
-import { splitWords } from '../../../test/support/cli/shell.ts';
+import { AUDIT_KUBE_STEPS } from '@colonnade/test-support/cli/audit-kube-steps';
+import { splitWords } from '@colonnade/test-support/cli/shell';
 import { DEPLOY_COMMANDS } from '../src/host/deploy.ts';
 import { loadCommands } from '../src/index.ts';
 import { GLOBAL_OPTIONS, parseCommandLine } from '../src/terminal/command-line.ts';

@@ -1,6 +1,6 @@
 import { after, before, describe } from 'node:test';
-import { createBundledCli, getStackEnv, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
-import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from '@colonnade/test-support/cli/harness';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { BULK_STEPS } from './steps/bulk.ts';
 
 describe('bulk commands', () => {

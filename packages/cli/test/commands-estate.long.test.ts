@@ -5,10 +5,10 @@ import {
   type TestCli,
   testSteps,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
-import { startTestStack } from '../../../test/support/stack.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/cli/harness';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { ESTATE_STEPS } from './steps/estate.ts';
 
 describe('estate commands', () => {

@@ -9,8 +9,8 @@ import {
   MODES,
   type TestCli,
   testSteps,
-} from '../../../test/support/cli/harness.ts';
-import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
+} from '@colonnade/test-support/cli/harness';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { HISTORY_STEPS } from './steps/history.ts';
 
 describe('history commands', () => {

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { fromPlain, toPlain } from '@colonnade/value';
 import {
   createBundledCli,
   getStackEnv,
   MODES,
   type TestCli,
   testSteps,
-} from '../../../test/support/cli/harness.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/cli/harness';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { fromPlain, toPlain } from '@colonnade/value';
 import { HOOK_NAME, HOOK_STEPS } from './steps/hooks.ts';
 
 const script = `#!/bin/sh

@@ -3,8 +3,6 @@ import path from 'node:path';
 import { after, before, describe } from 'node:test';
 import { connectBus } from '@colonnade/bus';
 import { auditDeadSubject, auditSubject, encode, startCall, zDeadLetter } from '@colonnade/contracts';
-import { fromPlain, toPlain } from '@colonnade/value';
-import { MongoClient } from 'mongodb';
 import {
   createBundledCli,
   getStackEnv,
@@ -12,11 +10,13 @@ import {
   type TestCli,
   testSteps,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/cli/harness';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { fromPlain, toPlain } from '@colonnade/value';
+import { MongoClient } from 'mongodb';
 import { EVENT_STEPS } from './steps/events.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 

@@ -1,6 +1,6 @@
 import { after, before, describe } from 'node:test';
-import { createBundledCli, getStackEnv, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from '@colonnade/test-support/cli/harness';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { testOutlines } from './outlines.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
 import { testTerminalOutput } from './terminal-output.ts';

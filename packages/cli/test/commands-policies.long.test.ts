@@ -6,9 +6,9 @@ import {
   MODES,
   type TestCli,
   testSteps,
-} from '../../../test/support/cli/harness.ts';
-import { openShell, type Shell } from '../../../test/support/cli/shell.ts';
-import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
+} from '@colonnade/test-support/cli/harness';
+import { openShell, type Shell } from '@colonnade/test-support/cli/shell';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { POLICY_STEPS } from './steps/policies.ts';
 
 describe('commands for policies', () => {

@@ -6,10 +6,10 @@ import {
   type TestCli,
   testSteps,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
-import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { TASK_FILES, TASK_STEPS } from './steps/tasks.ts';
 
 describe('template and task commands', () => {

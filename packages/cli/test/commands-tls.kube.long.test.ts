@@ -10,14 +10,14 @@ import {
   type TestCli,
   testSteps,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { startHealthApi } from '../../../test/support/health.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { createTestCa } from '../../../test/support/pki.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { skipWithout } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/cli/harness';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { startHealthApi } from '@colonnade/test-support/health';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -25,8 +25,8 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { TLS_STEPS } from './steps/tls.ts';
 
 const skip = (await skipWithoutKube()) || (await skipWithout('nats'));

@@ -6,9 +6,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { tempDir } from '@colonnade/test-support/temp';
 import { resolveApiSettings, saveProfile } from '../src/host/profiles.ts';
 
 const tunnels: string[] = [];

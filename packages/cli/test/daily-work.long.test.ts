@@ -4,17 +4,17 @@ import { appendFile, mkdir, readFile } from 'node:fs/promises';
 import http from 'node:http';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { valueToYaml } from '@colonnade/value';
-import { generateByteExactFiles } from '../../../test/support/byte-exact-files.ts';
+import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files';
 import {
   createBundledCli,
   getStackEnv,
   type TestCli,
   writePrivateFile,
-} from '../../../test/support/cli/harness.ts';
-import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
-import { startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { valueToYaml } from '@colonnade/value';
 import { formatCsvLine } from '../src/terminal/csv.ts';
 
 const ESTATE = [

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createBundledCli, getStackEnv } from '../../../test/support/cli/harness.ts';
-import { startTestStack } from '../../../test/support/stack.ts';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { startTestStack } from '@colonnade/test-support/stack';
 
 test('the procedure for a leaked key works when it is pasted without a pause', async () => {
   await using world = await startTestStack({ env: { KMS_KEY_PREPUBLISH_S: '5', REWRAP_RUN_MS: '0' } });

@@ -4,8 +4,8 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { runWithStub, type StubResponses } from './stub-api.ts';
 
 const skip = skipWithoutPrograms('git');

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { type TestCli, writePrivateFile } from '../../../test/support/cli/harness.ts';
-import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
+import { type TestCli, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 
 /** Tests of secret fields, references and generated values. They need the collection `shop` with the minion `web-1`. */
 export function testOutlines(cli: () => TestCli): void {

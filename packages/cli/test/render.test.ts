@@ -4,9 +4,9 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
-import { createBundledCli } from '../../../test/support/cli/harness.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 
 const skip = skipWithoutPrograms('ssh-keygen');
 

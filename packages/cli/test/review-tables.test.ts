@@ -4,7 +4,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { runAsOnTerminal, runInProcess } from '../../../test/support/cli/in-process.ts';
+import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
 
 const AT = '2026-01-05T02:07:24.925Z';
 

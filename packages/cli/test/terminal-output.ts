@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { before, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
+import { type TestCli, writePrivateFile } from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { splitWords } from '@colonnade/test-support/cli/shell';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
-import { type TestCli, writePrivateFile } from '../../../test/support/cli/harness.ts';
-import { runAsOnTerminal } from '../../../test/support/cli/in-process.ts';
-import { splitWords } from '../../../test/support/cli/shell.ts';
-import { createEstateWriter, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const HOSTS = ['a', 'b', 'c', 'd'].map((letter) => `edge-${letter}`);
 

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import {
   orderedEntries,
   parseValue,
@@ -8,8 +10,6 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { fc } from '../../../test/support/property.ts';
 import { describeMergeConflicts } from '../app/editor/conflicts.ts';
 import { parseEntry, readFileAsEntry } from '../app/editor/entry.ts';
 import {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { createTestCa, formatDaysFromNow } from '../../../test/support/pki.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { createTestCa, formatDaysFromNow } from '@colonnade/test-support/pki';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   checkCertificates,
   LIST_CERTIFICATES_COMMAND,

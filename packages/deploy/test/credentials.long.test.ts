@@ -5,7 +5,7 @@ import { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { seedBridgeKey } from '../src/bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';

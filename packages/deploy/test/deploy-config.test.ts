@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { readDeployConfig } from '../src/deploy-config.ts';
 
 test('names the mistakes in colonnade.yaml that are hard to see', async () => {

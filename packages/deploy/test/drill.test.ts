@@ -15,8 +15,8 @@ import {
 } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
-import { findTestServer, skipWithout } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { findTestServer, skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { isDamageError } from '../src/backup/damage.ts';
 import { drillBackup } from '../src/backup/drill.ts';
 import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';

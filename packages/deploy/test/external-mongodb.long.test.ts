@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
 import { MongoClient } from 'mongodb';
-import { skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { startReplicaSet } from '../../../test/support/replica-set.ts';
-import { tempDir } from '../../../test/support/temp.ts';
 import { getExternalMongodbLocation, MONGODB_ACCOUNTS } from '../src/config/external-mongodb.ts';
 import { openInstallation } from '../src/installation.ts';
 import {

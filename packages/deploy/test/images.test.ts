@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { preparePrograms } from '../src/hosts/prepare.ts';
 import { openInstallation } from '../src/installation.ts';
 import { SERVER_PROGRAMS } from '../src/parts.ts';

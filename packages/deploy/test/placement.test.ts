@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   describeMissingFolders,
   listFoldersToRestore,

@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { runShellIn } from '../../../test/support/protectors.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { runShellIn } from '@colonnade/test-support/protectors';
+import { tempDir } from '@colonnade/test-support/temp';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { extractCredentials } from '../src/credentials.ts';
 import { buildWriteUnitsScript } from '../src/hosts/install.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { startTestRedis } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { createReplyReader, type ReplyReader } from './reply-reader.ts';
 import type { RedisServer } from './servers/index.ts';
 

@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { type CommandContext, runInPipe, runInTerminal } from '../../../test/support/terminal.ts';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
+import { type CommandContext, runInPipe, runInTerminal } from '@colonnade/test-support/terminal';
 import { findNatsServer, findRedisServer } from '../src/servers/index.ts';
 import { findOnPath, installOnce, runCommand } from '../src/servers/tools.ts';
 

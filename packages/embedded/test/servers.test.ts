@@ -5,9 +5,9 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { findTestServer, skipWithout, startTestNats, startTestRedis } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { Redis } from 'ioredis';
-import { findTestServer, skipWithout, startTestNats, startTestRedis } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
 import { type RedisServer, startNats, startRedis } from '../src/servers/index.ts';
 
 const skip = await skipWithout('nats', 'redis');

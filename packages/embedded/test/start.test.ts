@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { loadSecrets } from '../src/secrets.ts';
 import { holdPort } from '../src/servers/hold-port.ts';
 import { startChild, waitUntilReady } from '../src/servers/index.ts';

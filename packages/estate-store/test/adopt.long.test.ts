@@ -3,9 +3,9 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
 import { openMongoStore } from '@colonnade/estate-store';
 import { adopt, planAdoption } from '@colonnade/estate-store/adopt';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { parseValue } from '@colonnade/value';
 import { Collection, type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {

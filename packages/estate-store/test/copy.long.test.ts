@@ -10,10 +10,10 @@ import {
   openMongoStore,
   openSqliteStore,
 } from '@colonnade/estate-store';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 
 const VALUES = [
   '1',

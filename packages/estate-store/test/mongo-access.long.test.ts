@@ -12,17 +12,17 @@ import {
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { putMaster, putMinion } from '@colonnade/test-support/estate-store/harness';
+import { startHealthApi } from '@colonnade/test-support/health';
+import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { formatDaysFromNow, loadTestCa } from '@colonnade/test-support/pki';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { putMaster, putMinion } from '../../../test/support/estate-store/harness.ts';
-import { startHealthApi } from '../../../test/support/health.ts';
-import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { formatDaysFromNow, loadTestCa } from '../../../test/support/pki.ts';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { startReplicaSet } from '../../../test/support/replica-set.ts';
-import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const query = {
   since: undefined,

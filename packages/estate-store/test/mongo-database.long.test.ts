@@ -7,9 +7,9 @@ import {
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { parseValue } from '@colonnade/value';
 import { type CommandStartedEvent, type Db, FindCursor, Int32, Long, MongoClient, ObjectId } from 'mongodb';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
 function createPillar(store: EstateStore, pid: string, value = parseValue('"x"'), isSecret = false) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;

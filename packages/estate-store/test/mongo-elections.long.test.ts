@@ -3,10 +3,10 @@ import { afterEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openMongoReader, openMongoStore } from '@colonnade/estate-store';
-import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const ELECTION_TIMEOUT_MS = 2000;
 const WRITE_TIMEOUT_MS = 5000;

@@ -13,13 +13,13 @@ import {
   openSqliteStore,
 } from '@colonnade/estate-store';
 import { getProgramPath } from '@colonnade/service-kit/programs';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { putMaster } from '@colonnade/test-support/estate-store/harness';
+import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type Db, MongoClient } from 'mongodb';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { putMaster } from '../../../test/support/estate-store/harness.ts';
-import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const ATLAS_ERROR = 8000;
 const BATCH = { mutations: [putMaster('m1')], events: [], by: 'ada', atMs: 1 };

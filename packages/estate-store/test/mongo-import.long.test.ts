@@ -6,11 +6,11 @@ import { setImmediate } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, type ImportChange, openMongoStore } from '@colonnade/estate-store';
+import { putCollection, putMaster } from '@colonnade/test-support/estate-store/harness';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { putCollection, putMaster } from '../../../test/support/estate-store/harness.ts';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 /** Applying an import is the only long transaction on MongoDB. These tests run it alongside other writes. */
 

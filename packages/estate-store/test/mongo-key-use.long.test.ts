@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
-import { createPillar } from '../../../test/support/estate-store/harness.ts';
-import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { createPillar } from '@colonnade/test-support/estate-store/harness';
+import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { openConnection } from '../src/mongo/connection.ts';
 import { countKeyUse } from '../src/mongo/key-use.ts';
 import { fakeSealedValue } from './adapter-suite/key-use.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
-import { skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { startReplicaSet } from '../../../test/support/replica-set.ts';
+import { skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { openConnection } from '../src/mongo/connection.ts';
 import { createWriteQueue, type WriteJob } from '../src/mongo/write-queue.ts';
 

@@ -7,9 +7,9 @@ import {
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
-import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 function createPillar(store: EstateStore, pid: string) {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;

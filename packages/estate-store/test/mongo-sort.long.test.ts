@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
+import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { MongoClient } from 'mongodb';
-import * as h from '../../../test/support/estate-store/harness.ts';
-import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
-import { startReplicaSet } from '../../../test/support/replica-set.ts';
 
 const skip = await skipWithoutMongod();
 const TIMEOUT_MS = 60_000;

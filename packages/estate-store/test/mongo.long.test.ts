@@ -5,9 +5,9 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { minionTarget } from '@colonnade/contracts';
 import { buildApiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
+import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { type Document, Long, MongoClient } from 'mongodb';
-import * as h from '../../../test/support/estate-store/harness.ts';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 import { listLeafStages, recordQueries } from './mongo-queries.ts';
 

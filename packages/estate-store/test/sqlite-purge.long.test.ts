@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const buildMarker = (i: number) => `<<exposed-${String(i).padStart(4, '0')}>>`;
 /** A deterministic pseudorandom number. */

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { StatementSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
-import { putToken } from '../../../test/support/estate-store/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { putToken } from '@colonnade/test-support/estate-store/harness';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const TASKS = 40;
 const header = { by: 'ann', atMs: 1, events: [] };

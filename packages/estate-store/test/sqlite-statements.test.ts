@@ -3,8 +3,8 @@ import path from 'node:path';
 import { constants, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import * as h from '../../../test/support/estate-store/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
+import { tempDir } from '@colonnade/test-support/temp';
 
 test('the statements that read a scope, a minion and a pillar are compiled once, whatever their parameters', async (t) => {
   await using dir = await tempDir('statements');

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
-import { PRELOADS } from '../../../test/support/estate-store/harness.ts';
+import { PRELOADS } from '@colonnade/test-support/estate-store/harness';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 
 const WRITER = fileURLToPath(new URL('./suite-writer.ts', import.meta.url));

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, masterSubject, masterTokenRules } from '@colonnade/contracts';
+import { assertMutantsRefused } from '@colonnade/test-support/fuzz';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { assertMutantsRefused } from '../../../test/support/fuzz.ts';
 import { createKeySet } from './key-set.ts';
 import { createMasterVerifier } from './verify.ts';
 

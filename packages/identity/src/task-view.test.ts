@@ -8,7 +8,7 @@ import {
   zTaskHeartbeat,
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };

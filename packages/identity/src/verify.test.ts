@@ -8,8 +8,8 @@ import {
   WORKLOAD_SKEW_S,
   WORKLOAD_TOKEN_TYP,
 } from '@colonnade/contracts';
+import { fc } from '@colonnade/test-support/property';
 import { SignJWT } from 'jose';
-import { fc } from '../../../test/support/property.ts';
 import { createWorkloadVerifier, looksLikeWorkloadToken } from './verify.ts';
 
 const ISSUER = 'https://colonnade.example';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createCipheriv, createSecretKey, randomBytes } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { ColonnadeError, dekWrapAad, encodeTree, zEnc } from '@colonnade/contracts';
+import { fc } from '@colonnade/test-support/property';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import { fc } from '../../../test/support/property.ts';
 import { type Kek, openValue, sealValue } from './envelope.ts';
 import { createFixedKeys } from './fixed-keys.ts';
 

@@ -3,7 +3,7 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { type KeyringOptions, openKeyring } from './keyring.ts';
 import { createFolderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';

@@ -3,7 +3,7 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { KEY_USES_PER_BYTE, openKeyring } from './keyring.ts';
 import { createFolderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CollectionRecord, TASK_STATES, type TaskRecord } from '@colonnade/estate-store';
-import { fc } from '../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { findForbiddenEnv } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
 import { createCollectionTree } from './tree.ts';

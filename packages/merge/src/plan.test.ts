@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
-import { fc } from '../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { type EstateLookup, planMerge } from './plan.ts';
 import { createCollectionTree } from './tree.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { checkCaFile, checkKeyPair } from './watch-files.ts';
 
 const skip = skipWithoutPrograms('openssl');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { stringifyCanonical, stringifyOrdered } from './canonical.ts';
 import { isIndexKey, orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './key-order.ts';
 import { parseValue } from './parse.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { arbitraryValue } from '../../../test/support/arbitrary-value.ts';
-import { fc } from '../../../test/support/property.ts';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
+import { fc } from '@colonnade/test-support/property';
 import { stringifyCanonical, toCanonicalBytes } from './canonical.ts';
 import { ValueError } from './errors.ts';
 import { parseValue } from './parse.ts';

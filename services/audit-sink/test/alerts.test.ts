@@ -9,11 +9,11 @@ import {
   getExpectedEventSubject,
   zCloudEvent,
 } from '@colonnade/contracts';
+import { type PreparedSink, prepareSink, publishMany, readStream } from '@colonnade/test-support/audit/sink';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { type PreparedSink, prepareSink, publishMany, readStream } from '../../../test/support/audit/sink.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const WAIT_OPTIONS = { limitMs: 20_000 };
 const WEBHOOK_ENV = {

@@ -19,8 +19,8 @@ import {
   prepareSink,
   publishMany,
   readIds,
-} from '../../../test/support/audit/sink.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 describe('the hash chain', () => {
   let sink: PreparedSink;

@@ -3,13 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, auditSubject, encode, startCall, zAuditEvent } from '@colonnade/contracts';
-import {
-  buildAuditEvent,
-  type PreparedSink,
-  prepareSink,
-  readIds,
-} from '../../../test/support/audit/sink.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, readIds } from '@colonnade/test-support/audit/sink';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 /** A publisher whose acknowledgement was lost resends the message with the same ID. */
 describe('a record that is resent after a NATS restart', () => {

@@ -8,9 +8,9 @@ import {
   prepareSink,
   publish,
   readIds,
-} from '../../../test/support/audit/sink.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 /** The minimum file size is 1 MB, so with this padding the log rotates every few hundred events. */
 const PADDING = 'p'.repeat(3000);

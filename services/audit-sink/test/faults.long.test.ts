@@ -1,5 +1,5 @@
 import { after, before, describe, test } from 'node:test';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { type FlowSink, startEventFlow, startFlowSink } from './event-flow.ts';
 
 const KILLS = getCaseCount(20, 3);

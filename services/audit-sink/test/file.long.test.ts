@@ -16,9 +16,9 @@ import {
   publishMany,
   readIds,
   readLines,
-} from '../../../test/support/audit/sink.ts';
-import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const fetchReadyStatus = async (running: { url: string }) => (await fetch(`${running.url}/readyz`)).status;
 let folders = 0;

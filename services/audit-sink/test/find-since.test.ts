@@ -3,8 +3,8 @@ import { chmod, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { type AuditLogQuery, createEventMatcher, findEvents, type SkippedLines } from '@colonnade/audit-log';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { fc } from '../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { cacheLatestTimes } from '../src/file/prune.ts';
 import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './searchable-log.ts';
 

@@ -3,22 +3,22 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { stringifyCanonical, type ValueObject } from '@colonnade/value';
 import {
   buildAuditEvent,
   type PreparedSink,
   prepareSink,
   readLines,
-} from '../../../test/support/audit/sink.ts';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { AUDIT_KUBE_STEPS } from '../../../test/support/cli/audit-kube-steps.ts';
-import { createBundledCli, type TestCli, testSteps } from '../../../test/support/cli/harness.ts';
-import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { createKubectlShell } from '../../../test/support/kubectl.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { AUDIT_KUBE_STEPS } from '@colonnade/test-support/cli/audit-kube-steps';
+import { createBundledCli, type TestCli, testSteps } from '@colonnade/test-support/cli/harness';
+import { writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { createKubectlShell } from '@colonnade/test-support/kubectl';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { stringifyCanonical, type ValueObject } from '@colonnade/value';
 import { normalizeValue, parseLoosely } from '../src/ingest/parse-list.ts';
 
 /** Covers every level, and the stages of long-running requests. */

@@ -9,9 +9,9 @@ import {
   prepareSink,
   readIds,
   readLines,
-} from '../../../test/support/audit/sink.ts';
-import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { type CertificateFiles, createTestAuthority } from '@colonnade/test-support/certificates';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const TOKEN = 'a-token-for-the-api-server';
 

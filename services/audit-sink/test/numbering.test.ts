@@ -4,7 +4,6 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, type AuditEvent, decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
-import { toPlain } from '@colonnade/value';
 import {
   type PreparedSink,
   prepareSink,
@@ -12,8 +11,9 @@ import {
   readIds,
   readLines,
   readStream,
-} from '../../../test/support/audit/sink.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
 

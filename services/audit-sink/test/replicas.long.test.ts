@@ -9,9 +9,9 @@ import {
   prepareSink,
   publish,
   readLines,
-} from '../../../test/support/audit/sink.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;

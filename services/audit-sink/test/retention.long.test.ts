@@ -9,10 +9,10 @@ import {
   publishMany,
   readIds,
   readLines,
-} from '../../../test/support/audit/sink.ts';
-import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/audit/sink';
+import { startFakeWebhook, writeKubeconfig } from '@colonnade/test-support/fake-webhook';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const FAST_WEBHOOK_ENV = {
   AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '20',

@@ -10,10 +10,10 @@ import {
   type StretchCache,
 } from '@colonnade/audit-log';
 import { auditSearch, startCall } from '@colonnade/contracts';
-import { prepareSink, publishMany } from '../../../test/support/audit/sink.ts';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { fc } from '../../../test/support/property.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareSink, publishMany } from '@colonnade/test-support/audit/sink';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createStretchCache, type SearchRequest, searchLog } from '../src/search.ts';
 import {
   EVENT_KINDS,

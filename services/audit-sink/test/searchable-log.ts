@@ -2,7 +2,7 @@ import path from 'node:path';
 import { type EventFilter, getLogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
 import { AUDIT_DRY_RUN } from '@colonnade/contracts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { planBatch } from '../src/file/plan.ts';
 import { recoverLog } from '../src/file/recover.ts';
 import { createLogWriter } from '../src/file/writer.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAuditCursor } from '@colonnade/contracts';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { fc } from '../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { type SearchRequest, searchLog } from '../src/search.ts';
 import { type EventKind, openSearchableLog, type SearchableLog } from './searchable-log.ts';
 

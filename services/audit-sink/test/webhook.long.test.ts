@@ -3,7 +3,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { auditWebhookConsumer } from '@colonnade/contracts';
-import { toPlain, type Value } from '@colonnade/value';
 import {
   buildAuditEvent,
   type PreparedSink,
@@ -13,14 +12,15 @@ import {
   publishMany,
   readIds,
   readLines,
-} from '../../../test/support/audit/sink.ts';
+} from '@colonnade/test-support/audit/sink';
 import {
   startFakeWebhook,
   type WebhookBehavior,
   writeKubeconfig,
-} from '../../../test/support/fake-webhook.ts';
-import { disableRedelivery } from '../../../test/support/real-bus.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/fake-webhook';
+import { disableRedelivery } from '@colonnade/test-support/real-bus';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain, type Value } from '@colonnade/value';
 
 /** Short delays, so that tests don't have to wait for the production defaults. */
 const FAST_WEBHOOK_ENV = {

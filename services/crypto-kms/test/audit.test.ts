@@ -16,8 +16,8 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   assertRejectsWithCode,
   call as callWithin,

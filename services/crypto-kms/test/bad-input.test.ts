@@ -13,7 +13,7 @@ import {
   kmsSeal,
   LIMITS,
 } from '@colonnade/contracts';
-import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
+import { headers, type NatsConnection } from '@colonnade/test-support/real-bus';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;

@@ -3,15 +3,15 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type Enc, encodeTree, zEnc } from '@colonnade/contracts';
 import { type Kek, type KekProvider, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
-import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
 import {
   arbitraryMutants,
   arbitraryTextMutation,
   assertRefused,
   getFuzzOptions,
-} from '../../../test/support/fuzz.ts';
-import { arbitraryEncMutants } from '../../../test/support/fuzz-enc.ts';
-import { fc } from '../../../test/support/property.ts';
+} from '@colonnade/test-support/fuzz';
+import { arbitraryEncMutants } from '@colonnade/test-support/fuzz-enc';
+import { fc } from '@colonnade/test-support/property';
+import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
 
 const keks: Kek[] = ['pillars-v1', 'pillars-v2'].map((kid) => ({
   kid,

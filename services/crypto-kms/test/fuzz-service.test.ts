@@ -18,11 +18,11 @@ import {
   minionTarget,
   zEnc,
 } from '@colonnade/contracts';
+import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '@colonnade/test-support/fuzz';
+import { arbitraryEncMutants, type EncFields, formatEncValue } from '@colonnade/test-support/fuzz-enc';
+import { fc } from '@colonnade/test-support/property';
+import { headers, type NatsConnection } from '@colonnade/test-support/real-bus';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '../../../test/support/fuzz.ts';
-import { arbitraryEncMutants, type EncFields, formatEncValue } from '../../../test/support/fuzz-enc.ts';
-import { fc } from '../../../test/support/property.ts';
-import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
 import { call, type PreparedKms, prepareKms } from './support.ts';
 
 const SECRET = 'correct horse battery staple';

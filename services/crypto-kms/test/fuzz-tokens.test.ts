@@ -12,9 +12,9 @@ import {
   type Workload,
 } from '@colonnade/contracts';
 import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
-import { arbitraryJson, assertMutantsRefused, getFuzzOptions } from '../../../test/support/fuzz.ts';
-import { fc } from '../../../test/support/property.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { arbitraryJson, assertMutantsRefused, getFuzzOptions } from '@colonnade/test-support/fuzz';
+import { fc } from '@colonnade/test-support/property';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { openTokenRegistry } from '../src/api-tokens.ts';
 import { createGrants, type Grants } from '../src/grants.ts';
 import { createMasterTokens, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';

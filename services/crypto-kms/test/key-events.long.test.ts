@@ -16,7 +16,7 @@ import {
   kmsUndestroyKey,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;

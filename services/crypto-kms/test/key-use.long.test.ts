@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { kmsListKeys, kmsSeal, rootTarget } from '@colonnade/contracts';
 import { KEY_USES_PER_BYTE, MAX_KEY_USES } from '@colonnade/keyring';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { call, prepareKms } from './support.ts';
 
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;

@@ -13,10 +13,10 @@ import {
   toRootKey,
 } from '@colonnade/keyring';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
+import { bundleFixture } from '@colonnade/test-support/bundle-fixture';
+import { type KillPoint, killAtEachStep, runKillable } from '@colonnade/test-support/die-at';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
-import { bundleFixture } from '../../../test/support/bundle-fixture.ts';
-import { type KillPoint, killAtEachStep, runKillable } from '../../../test/support/die-at.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import {
   KEYRING_ACTIONS,
   type KeyringActionName,

@@ -16,8 +16,8 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeProtectedHeader } from 'jose';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kmsSeal } from '@colonnade/contracts';
-import { getProgramPath } from '../../../test/support/bundles.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { getProgramPath } from '@colonnade/test-support/bundles';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { call, KEK_B64, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;

@@ -4,10 +4,9 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { SignJWT } from 'jose';
-import { startHealthApi } from '../../../test/support/health.ts';
-import { type OpenBao, startOpenBao } from '../../../test/support/openbao.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
+import { startHealthApi } from '@colonnade/test-support/health';
+import { type OpenBao, startOpenBao } from '@colonnade/test-support/openbao';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import {
   changeSecureBootState,
   createRecoveryKey,
@@ -18,9 +17,10 @@ import {
   ROOT_KEY_RECIPES_DIR,
   runShellIn,
   startSwtpm,
-} from '../../../test/support/protectors.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/protectors';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { SignJWT } from 'jose';
 import { type PreparedKms, prepareKms } from './support.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };

@@ -12,7 +12,7 @@ import {
   kmsVerifyForApi,
   rootTarget,
 } from '@colonnade/contracts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;

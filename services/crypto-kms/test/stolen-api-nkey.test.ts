@@ -34,8 +34,8 @@ import {
   zTaskEntry,
   zTaskHeartbeat,
 } from '@colonnade/contracts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   assertRejectsWithCode,
   call,

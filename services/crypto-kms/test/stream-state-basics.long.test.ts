@@ -18,6 +18,7 @@ import {
 } from '@colonnade/contracts';
 import type { ReplicaOptions } from '@colonnade/keyring';
 import { moveToFolder, moveToStream, openStateDir, openStreamState, toRootKey } from '@colonnade/keyring';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { z } from 'zod';
 import {
   listSnapshotKeys,
@@ -25,7 +26,6 @@ import {
   type StateSnapshot,
 } from '../../../packages/keyring/src/state/snapshot.ts';
 import { decodeSnapshot } from '../../../packages/keyring/src/state/snapshot-stream.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRevocations } from '../src/spent-tokens.ts';
 import { openPendingEnrollments } from '../src/workloads/tokens.ts';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';

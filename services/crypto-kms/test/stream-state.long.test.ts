@@ -3,10 +3,10 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type ColonnadeError, KMS_STATE_STREAM } from '@colonnade/contracts';
 import { moveToStream, openStreamState, toRootKey } from '@colonnade/keyring';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { z } from 'zod';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 const WAIT = { limitMs: 90_000 };
 

@@ -17,10 +17,10 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { createLogger } from '@colonnade/service-kit';
+import { type RealBusOptions, startRealBus } from '@colonnade/test-support/real-bus';
+import { tempDir } from '@colonnade/test-support/temp';
 import { SignJWT } from 'jose';
 import type { z } from 'zod';
-import { type RealBusOptions, startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
 import { createKms, readKmsConfig } from '../src/index.ts';
 
 export const KEK_B64 = randomBytes(32).toString('base64');

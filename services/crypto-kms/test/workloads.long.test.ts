@@ -32,9 +32,9 @@ import {
   zTaskEntry,
   zTaskHeartbeat,
 } from '@colonnade/contracts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
 import { decodeProtectedHeader } from 'jose';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms, withGrant } from './support.ts';
 
 let kms: PreparedKms;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdir, readFile, utimes } from 'node:fs/promises';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { getInventoryFolder, writeRejectedInventory } from './inventories.ts';
 
 test("limits the number of failed inventories by removing the oldest, and keeps the current run's file", async () => {

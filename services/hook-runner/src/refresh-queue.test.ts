@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { type LeaderJobDeps, leaderJobs } from './jobs.ts';
 import { getRefreshFolder, parseRefreshList } from './refresh-queue.ts';
 import { createTelemetry } from './telemetry.ts';

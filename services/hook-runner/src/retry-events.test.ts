@@ -17,8 +17,8 @@ import {
 } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { startJob } from '@colonnade/service-kit/jobs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { tempDir } from '../../../test/support/temp.ts';
 import { readHookRunnerConfig } from './config.ts';
 import { type LeaderJobDeps, leaderJobs } from './jobs.ts';
 import { planExternalRun } from './plan-run.ts';

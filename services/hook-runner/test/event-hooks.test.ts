@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { after, beforeEach, test } from 'node:test';
 import { hooksList, startCall } from '@colonnade/contracts';
-import { prepareRunner } from '../../../test/support/hook-runner/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const world = await prepareRunner();
 after(() => world[Symbol.asyncDispose]());

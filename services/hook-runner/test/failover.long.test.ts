@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
-import { openProxyLink } from '../../../test/support/proxy-link.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
+import { openProxyLink } from '@colonnade/test-support/proxy-link';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 test('a standby takes over from a leader that is cut off, and from one that is frozen', {
   timeout: 600_000,

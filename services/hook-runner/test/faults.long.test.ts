@@ -3,10 +3,10 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
-import { type PreparedRunner, prepareRunner } from '../../../test/support/hook-runner/harness.ts';
-import { isRunning } from '../../../test/support/hook-runner/hook-folder.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { type PreparedRunner, prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { isRunning } from '@colonnade/test-support/hook-runner/hook-folder';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { openRunStore } from '../src/store/run-store.ts';
 
 async function startProcess(prepared: PreparedRunner, name = 'runner'): Promise<ServiceProcess> {

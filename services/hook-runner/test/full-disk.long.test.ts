@@ -2,14 +2,10 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import {
-  fillDisk,
-  waitUntilBackInService,
-  waitUntilOutOfService,
-} from '../../../test/support/faulty-host.ts';
-import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
-import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { fillDisk, waitUntilBackInService, waitUntilOutOfService } from '@colonnade/test-support/faulty-host';
+import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 test('a leader with a full disk hands over to the standby, and no hook runs twice', {
   skip: skipWithoutMount(),

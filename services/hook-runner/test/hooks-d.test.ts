@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { prepareHookFolders } from '../src/prepare-folders.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from '../src/run/hook-events.ts';
 import { DEFAULT_IGNORED_SUFFIXES, listHooks } from '../src/run/list-hooks.ts';

@@ -12,8 +12,8 @@ import {
   hooksGenerations,
   startCall,
 } from '@colonnade/contracts';
-import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { getPolicyFolders, POLICY_FILE } from '../src/generation/policy-folders.ts';
 import { readHistoryRows } from '../src/leadership/history-copy.ts';
 import { claimLease, readLease } from '../src/leadership/lease.ts';

@@ -10,8 +10,8 @@ import {
   getOnlyResult,
   isRunning,
   type TestHookFolder,
-} from '../../../test/support/hook-runner/hook-folder.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/hook-runner/hook-folder';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { RunLedger } from '../src/run/run-hooks.ts';
 
 const shortTimeouts = { warnMs: 50, killMs: 300 };

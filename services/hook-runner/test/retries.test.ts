@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { EVENTS_DEAD_STREAM } from '@colonnade/contracts';
-import { prepareRunner } from '../../../test/support/hook-runner/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 test("retries a service's event when its hook fails, and eventually makes it a dead letter", async () => {
   await using prepared = await prepareRunner();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { createHookFolder, getOnlyResult } from '../../../test/support/hook-runner/hook-folder.ts';
+import { createHookFolder, getOnlyResult } from '@colonnade/test-support/hook-runner/hook-folder';
 
 describe('running hooks', { concurrency: 4 }, () => {
   test('runs them one at a time, in byte order of their names', async () => {

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { createHookFolder, type TestHookFolder } from '../../../test/support/hook-runner/hook-folder.ts';
-import { fc } from '../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { createHookFolder, type TestHookFolder } from '@colonnade/test-support/hook-runner/hook-folder';
+import { fc } from '@colonnade/test-support/property';
 
 const CASE_COUNT = getCaseCount(150, 40);
 

@@ -13,8 +13,8 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { type PreparedRunner, prepareRunner } from '../../../test/support/hook-runner/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { type PreparedRunner, prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { HOOK_EVENT_NAMES } from '../src/run/hook-events.ts';
 
 const minion = {

@@ -3,10 +3,10 @@ import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { hookRunnerSubject, hooksHistory, serviceHooksConsumer, startCall } from '@colonnade/contracts';
-import { LONG_WAIT, prepareHosts } from '../../../test/support/hook-runner/hosts.ts';
-import { openProxyLink } from '../../../test/support/proxy-link.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
+import { openProxyLink } from '@colonnade/test-support/proxy-link';
+import { soakTest } from '@colonnade/test-support/soak-test';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { readProcessStartTime } from '../src/run/process.ts';
 
 const LONG = { timeout: 600_000 };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { StatementSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { prepareRunner } from '../../../test/support/hook-runner/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 test('reads of the store that throw fail one job, while the leader and its consumers keep running', async (t) => {
   await using prepared = await prepareRunner();

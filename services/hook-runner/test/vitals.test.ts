@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { DEFAULT_IGNORED_SUFFIXES } from '../src/run/list-hooks.ts';
 import { createRunnerVitals } from '../src/vitals.ts';
 

@@ -13,7 +13,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
 import { hashToken } from '../src/auth/api-token.ts';
 
 const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 
 const PILLARS = 2000;
 const COMMIT = '1'.repeat(40);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { type ApiWorld, readAuditRecords, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { type ApiWorld, readAuditRecords, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { inProcess } from './in-process.ts';
 
 describe('every HTTP request', () => {

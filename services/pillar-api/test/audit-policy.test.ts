@@ -11,10 +11,10 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { findSecretLeaks } from '../../../test/support/secret-leaks.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { findSecretLeaks } from '@colonnade/test-support/secret-leaks';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const POLICY = `
 apiVersion: audit.k8s.io/v1

@@ -4,7 +4,6 @@ import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { type EstateReader, openSqliteReader, type PillarRecord } from '@colonnade/estate-store';
-import { parseValue, type Value } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,7 +11,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { parseValue, type Value } from '@colonnade/value';
 
 /** `row` describes what is wrong with the request. */
 type Case = {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { fromPlain, parseValue, toPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -8,8 +7,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { fromPlain, parseValue, toPlain } from '@colonnade/value';
 
 const YAML = 'application/yaml';
 const NDJSON = 'application/x-ndjson';

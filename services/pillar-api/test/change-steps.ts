@@ -11,15 +11,15 @@ import {
 } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
 import type { EstateStore } from '@colonnade/estate-store';
-import { getCaseCount, isSoakTest } from '../../../test/support/generated-cases.ts';
+import { getCaseCount, isSoakTest } from '@colonnade/test-support/generated-cases';
 import {
   type ApiWorld,
   readStream,
   sendPlain,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { fc } from '../../../test/support/property.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { fc } from '@colonnade/test-support/property';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type ChangeModelMinion,
   type ChangeModelPillar,

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
-import { toPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -10,8 +9,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 import { inProcess } from './in-process.ts';
 
 const DEBIAN = { field: 'os.name', op: 'eq', value: 'Debian' };

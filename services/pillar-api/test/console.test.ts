@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
+import { tempDir } from '@colonnade/test-support/temp';
 import { inProcess } from './in-process.ts';
 
 const resources = new AsyncDisposableStack();

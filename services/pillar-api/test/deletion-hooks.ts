@@ -1,6 +1,6 @@
 import { createRoute } from '@colonnade/bus';
 import { hooksRun } from '@colonnade/contracts';
-import type { ApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import type { ApiWorld } from '@colonnade/test-support/pillar-api/harness';
 
 /** Answers in place of hook-runner, and returns a list that gains the subject of each run of the deletion hooks. */
 export async function serveFakeHooks({ bus }: ApiWorld): Promise<string[]> {

@@ -3,7 +3,6 @@ import { after, before, describe, test } from 'node:test';
 import { createRoute } from '@colonnade/bus';
 import { ColonnadeError, eventSubject, mergerExplain } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
-import { parseValue, stringifyCanonical, stringifyOrdered } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,8 +11,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { parseValue, stringifyCanonical, stringifyOrdered } from '@colonnade/value';
 
 describe('the estate over HTTP', () => {
   let world: ApiWorld;

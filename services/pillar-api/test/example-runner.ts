@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ApiClientResponse } from '@colonnade/embedded';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
-import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
-import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { startTestStack } from '../../../test/support/stack.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { fillPlaceholders } from '../src/openapi/build.ts';
 import type { ExampleStep } from './examples.ts';
 

@@ -8,9 +8,9 @@ import {
   type FullRecords,
   readFullRecords,
   writeFullRecords,
-} from '../../../test/support/estate-store/full-records.ts';
-import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
-import { type ApiUser, IF_MATCH_ANY, sendOk } from '../../../test/support/pillar-api/review-requests.ts';
+} from '@colonnade/test-support/estate-store/full-records';
+import { startApiWorld } from '@colonnade/test-support/pillar-api/harness';
+import { type ApiUser, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 
 type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };
 

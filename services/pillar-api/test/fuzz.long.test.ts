@@ -12,18 +12,18 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
-import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '../../../test/support/fuzz.ts';
-import { arbitraryEncMutants, type EncFields } from '../../../test/support/fuzz-enc.ts';
-import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '@colonnade/test-support/fuzz';
+import { arbitraryEncMutants, type EncFields } from '@colonnade/test-support/fuzz-enc';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiWorld,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { fc } from '../../../test/support/property.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { fc } from '@colonnade/test-support/property';
+import { tempDir } from '@colonnade/test-support/temp';
+import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
 
 const SECRET = 'correct horse battery staple';
 const AUDIENCE = 'colonnade';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { copyFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { ensureNpmPackages } from '../../../test/support/npm-packages.ts';
-import { startTestStack } from '../../../test/support/stack.ts';
+import { ensureNpmPackages } from '@colonnade/test-support/npm-packages';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { setUpClientProject } from './generated-client/project.ts';
 
 const PINS = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3'];

@@ -3,8 +3,8 @@ import { appendFile, copyFile, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { OPERATIONS } from '@colonnade/contracts';
-import { ensureVenv } from '../../../test/support/python.ts';
-import { startTestStack } from '../../../test/support/stack.ts';
+import { ensureVenv } from '@colonnade/test-support/python';
+import { startTestStack } from '@colonnade/test-support/stack';
 import { setUpClientProject } from './generated-client/project.ts';
 
 const PINS = ['openapi-python-client==0.26.2', 'mypy==2.5.0'];

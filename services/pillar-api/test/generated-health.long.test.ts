@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createHealthClient } from '../../../test/support/health.ts';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 
 test('a replica reports the value that another one could not generate', async () => {
   await using world = await startApiWorld();

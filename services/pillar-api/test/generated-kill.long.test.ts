@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES, minionEnv } from '@colonnade/contracts';
 import { openEstateReader } from '@colonnade/estate-store';
-import { isSoakTest } from '../../../test/support/generated-cases.ts';
-import { sendPlain, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { sendPlain, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const MINIONS = isSoakTest ? 10_000 : 800;
 

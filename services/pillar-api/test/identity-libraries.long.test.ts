@@ -4,15 +4,15 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createApiClient } from '@colonnade/embedded';
-import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 import {
   type ApiWorld,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { ensureVenv } from '../../../test/support/python.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { ensureVenv } from '@colonnade/test-support/python';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 
 const REQUIREMENTS = ['pyjwt==2.15.1', 'joserfc==1.8.0', 'cryptography==50.0.2'];
 const ISSUER = 'https://colonnade.example';

@@ -4,15 +4,15 @@ import { createServer, type Server } from 'node:https';
 import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { startKube } from '@colonnade/test-support/kube';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { writeRsaKey } from '@colonnade/test-support/rsa-key';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { startKube } from '../../../test/support/kube.ts';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { writeRsaKey } from '../../../test/support/rsa-key.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 
 /** Starts a TLS proxy in front of pillar-api, because kube-apiserver fetches keys only over HTTPS. */
 async function startTlsProxy(

@@ -5,6 +5,17 @@ import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '@colonnade/test-support/pillar-api/harness';
+import { writeRsaKey } from '@colonnade/test-support/rsa-key';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import {
   createLocalJWKSet,
   decodeJwt,
   decodeProtectedHeader,
@@ -13,17 +24,6 @@ import {
   jwtVerify,
   SignJWT,
 } from 'jose';
-import {
-  type ApiWorld,
-  assertProblem,
-  readAuditRecords,
-  sendPlain,
-  startApiWorld,
-  toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { writeRsaKey } from '../../../test/support/rsa-key.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
 
 const SECRET = 'correct horse battery staple';

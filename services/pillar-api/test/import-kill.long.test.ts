@@ -3,14 +3,14 @@ import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import {
   type ApiWorld,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const PILLARS = getCaseCount(100_000);
 const CHUNK_LINES = 500;

@@ -7,10 +7,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { type ApiClient, createApiClient, startService } from '@colonnade/embedded';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const run = promisify(execFile);
 

@@ -11,8 +11,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 type Version = { name: string; version: number; kid: string; state: string; values: number; opens: boolean };
 type RewrapView = {

@@ -10,14 +10,14 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { openSqliteStore, type SealedRow } from '@colonnade/estate-store';
-import { type Value, valuesEqual } from '@colonnade/value';
 import {
   type ApiWorld,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { type Value, valuesEqual } from '@colonnade/value';
 import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { createKms, type Kms } from '../src/kms/kms.ts';
 import { rewrapRows } from '../src/secrets/rewrap/step.ts';

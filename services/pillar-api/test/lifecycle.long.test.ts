@@ -4,7 +4,6 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { decode, EVENTS_STREAM, LIMITS, zCloudEvent } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
-import { toPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -14,8 +13,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 import { inProcess } from './in-process.ts';
 
 const FACTS = {

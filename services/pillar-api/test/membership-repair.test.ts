@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
-import { mockClocks } from '../../../test/support/mock-clocks.ts';
+import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import type { Estate } from '../src/estate/estate.ts';
 import type { ChangeRequest } from '../src/estate/pipeline-types.ts';
 import { createMembershipRepair } from '../src/minions/membership/repair.ts';

@@ -3,9 +3,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { estateRecordOutcomes, estateTotals, startCall } from '@colonnade/contracts';
-import { createHealthClient } from '../../../test/support/health.ts';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 const WEB = '/masters/m1/minions/web';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { BULK_MEDIA_TYPES, type ColonnadeError } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   apply,
@@ -13,7 +13,7 @@ import {
   IF_ABSENT,
   type JsonRow,
   sendOk,
-} from '../../../test/support/pillar-api/review-requests.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
 
 let world: ApiWorld;
 let admin: ApiUser;

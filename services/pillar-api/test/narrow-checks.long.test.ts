@@ -20,9 +20,9 @@ import {
   resolveScopes,
   toLayeredKeys,
 } from '@colonnade/merge';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { fromPlain } from '@colonnade/value';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { fc } from '../../../test/support/property.ts';
 import type { CoverageLookup } from '../src/effects/coverage.ts';
 import { findEffects } from '../src/effects/effects.ts';
 import { readEstateDiff } from '../src/effects/estate-diff.ts';

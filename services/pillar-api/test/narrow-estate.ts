@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonnade/contracts';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { tempDir } from '../../../test/support/temp.ts';
 import { previewFacts } from '../src/approvals/facts.ts';
 import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
 import type { ReferenceCache } from '../src/effects/reference-cache.ts';

@@ -6,16 +6,16 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { zUserSub } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
-import type { JWK, JWTPayload } from 'jose';
-import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiWorld,
   assertProblem,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { tempDir } from '@colonnade/test-support/temp';
+import type { JWK, JWTPayload } from 'jose';
 
 const AUDIENCE = 'colonnade';
 const ROLES = [

@@ -13,12 +13,12 @@ import {
   type Operation,
 } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
+import { createSchemaChecker } from '@colonnade/test-support/api-documents';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import type { TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyCanonical, type Value } from '@colonnade/value';
 import { z } from 'zod';
-import { createSchemaChecker } from '../../../test/support/api-documents.ts';
-import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import type { TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildInlineOpenApi, buildOpenApi } from '../src/openapi/build.ts';
 import { allRoutes } from '../src/routes/index.generated.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';

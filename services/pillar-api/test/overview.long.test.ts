@@ -4,9 +4,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { AuditEntry, ExplainResponse, HealthReport } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { assertProblem, sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { assertProblem, sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 type Version = { op: string; name: string; value: unknown; clock: number; previous?: Version };
 

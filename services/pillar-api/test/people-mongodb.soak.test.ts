@@ -1,5 +1,5 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { definePeopleTests } from './people-suite.ts';
 
 describe('people, on MongoDB', { skip: await skipWithoutMongo() }, () => {

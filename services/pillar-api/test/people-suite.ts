@@ -7,9 +7,9 @@ import { request } from 'node:http';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { runAsOnTerminal, runInProcess } from '../../../test/support/cli/in-process.ts';
-import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
-import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
+import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   acknowledge,
@@ -24,8 +24,8 @@ import {
   sendAs,
   sendOk,
   writePillar,
-} from '../../../test/support/pillar-api/review-requests.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const PUBLIC_URL = 'https://pillars.example';
 const VERIFIER = randomBytes(32).toString('base64url');

@@ -1,8 +1,8 @@
 // Compares random sequences of changes with the model in change-model.ts.
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
+import { startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import { fromPlain } from '@colonnade/value';
-import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
 import { type ChangeTestContext, checkRandomChanges } from './change-steps.ts';
 import { serveFakeHooks } from './deletion-hooks.ts';
 import { inProcess } from './in-process.ts';

@@ -12,8 +12,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toRecordChange } from '../src/bulk/planned-record.ts';
 import { toAuditChange } from '../src/estate/audit-changes.ts';
 import type { EntryPoint } from '../src/estate/pipeline-types.ts';

@@ -10,8 +10,8 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { inProcess } from './in-process.ts';
 
 const PLAIN = 'plain as day';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 import { buildProposalWrite, endProposal, newProposalId } from '../src/approvals/proposal.ts';
 import { parseProposal } from '../src/estate/stored-proposals.ts';
 import { inProcess } from './in-process.ts';

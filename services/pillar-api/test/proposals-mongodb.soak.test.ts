@@ -1,5 +1,5 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { defineProposalTests } from './proposals-suite.ts';
 
 describe('approvals and the life cycle of proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {

@@ -1,8 +1,8 @@
 // Runs the random changes of change-steps.ts against a protected minion.
 import assert from 'node:assert/strict';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { fc } from '../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { fc } from '@colonnade/test-support/property';
 import { createSecretLeakCheck, findTouchedMinions } from './change-model.ts';
 import {
   arbitraryStep,

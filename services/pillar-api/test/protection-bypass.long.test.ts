@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
-import { isSoakTest } from '../../../test/support/generated-cases.ts';
-import { buildStoreEnv, startTestMongo } from '../../../test/support/mongo.ts';
-import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { buildStoreEnv, startTestMongo } from '@colonnade/test-support/mongo';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { type ExampleStep, listExampleSteps } from './examples.ts';
 

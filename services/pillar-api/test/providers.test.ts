@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { zSignInSettings } from '@colonnade/contracts';
 import { createSignInCheck } from '@colonnade/identity';
-import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import { createRelyingParty } from '../src/auth/relying-party.ts';
 
 const GROUP = 'example.com';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import {
   type ApiWorld,
   assertProblem,
@@ -11,7 +11,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
 
 const ROUNDS = getCaseCount(1000);
 

@@ -8,7 +8,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
 
 /** The minions of master `m1`, with their collections. `m2` has a minion with the same ID as one of them. */
 const MINIONS: Readonly<Record<string, readonly string[]>> = {

@@ -8,7 +8,7 @@ import {
   kmsFields,
   startCall,
 } from '@colonnade/contracts';
-import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   apply,
@@ -19,7 +19,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../../../test/support/pillar-api/review-requests.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
 
 let world: ApiWorld;
 let admin: ApiUser;

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, estateRegisterMinion, startCall, zCloudEvent } from '@colonnade/contracts';
-import { toPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   readAuditRecords,
@@ -10,8 +9,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 import { inProcess } from './in-process.ts';
 
 describe('a merger registers a new minion', () => {

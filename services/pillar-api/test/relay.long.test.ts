@@ -8,17 +8,17 @@ import { ColonnadeError, decode, EVENTS_STREAM, startCall, zCloudEvent } from '@
 import type { ServiceProcess } from '@colonnade/embedded';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { fromPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   readStream,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { fromPlain } from '@colonnade/value';
 import { createOutboxRelay, RELAY_RATE_LIMIT } from '../src/estate/outbox-relay.ts';
 import { defineLeases, estateJobs, type JobDeps } from '../src/jobs.ts';
 

@@ -1,5 +1,5 @@
 import { after, describe } from 'node:test';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { defineReusedIdTests } from './reused-ids-suite.ts';
 
 describe('reusing the ID of a deleted collection, on MongoDB', { skip: await skipWithoutMongo() }, () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { type ApiWorld, startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   apply,
@@ -12,7 +12,7 @@ import {
   type JsonRow,
   sendAs,
   sendOk,
-} from '../../../test/support/pillar-api/review-requests.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
 
 export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;

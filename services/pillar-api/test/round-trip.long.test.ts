@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
-import { fromPlain, parseValue, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
-import { skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
+import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import {
   type ApiWorld,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { fromPlain, parseValue, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
 import { inProcess } from './in-process.ts';
 
 /** Exporting an estate and importing it into an empty one must reproduce the estate, on every store. */

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '../../../test/support/mongo.ts';
-import { sendPlain, startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const FILES = 3;
 /** A 1 MiB transaction holds 512 changes, so one file's minions fit in it, but not all of them together. */

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { createApiClient } from '@colonnade/embedded';
-import { startApiWorld, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { findPython } from '../../../test/support/python.ts';
+import { startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { findPython } from '@colonnade/test-support/python';
 
 const run = promisify(execFile);
 const DAY_S = 86_400;

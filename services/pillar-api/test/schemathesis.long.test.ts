@@ -6,11 +6,11 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { OPERATIONS } from '@colonnade/contracts';
-import { isSoakTest } from '../../../test/support/generated-cases.ts';
-import { sendPlain, toPlainBody } from '../../../test/support/pillar-api/harness.ts';
-import { ensureVenv } from '../../../test/support/python.ts';
-import { enrollMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
+import { sendPlain, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { ensureVenv } from '@colonnade/test-support/python';
+import { enrollMaster, provisionSharedFiles } from '@colonnade/test-support/shared-files';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 
 /** Pinned, because other versions generate different requests. */
 const SCHEMATHESIS = 'schemathesis==4.32.5';

@@ -9,7 +9,7 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
+} from '@colonnade/test-support/pillar-api/harness';
 
 /** A marker that appears in everything the scoped user must not see. */
 const OUTSIDE = 'outsider';

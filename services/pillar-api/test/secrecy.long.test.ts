@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { decode, zCloudEvent } from '@colonnade/contracts';
 import type { ApiClientResponse } from '@colonnade/embedded';
-import { toPlain } from '@colonnade/value';
 import {
   type ApiWorld,
   assertProblem,
@@ -12,9 +11,10 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { findSecretLeaks, scanFolderForSecrets } from '@colonnade/test-support/secret-leaks';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 
 describe('converting between plain and secret', () => {
   let world: ApiWorld;

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { fromPlain } from '@colonnade/value';
 import {
   readStream,
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/secret-leaks.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { findSecretLeaks, scanFolderForSecrets } from '@colonnade/test-support/secret-leaks';
+import { fromPlain } from '@colonnade/value';
 
 /** Sends secrets in every way that can go wrong, then searches for them in everything that was written. */
 test('no plaintext secret, token or password is written anywhere', async () => {

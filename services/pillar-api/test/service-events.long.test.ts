@@ -20,7 +20,6 @@ import {
   zDeadLetter,
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { decodeJwt } from 'jose';
 import {
   type ApiWorld,
   assertProblem,
@@ -29,9 +28,10 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { decodeJwt } from 'jose';
 import { listRefusedEvents } from '../src/service-events/refused-events.ts';
 import { createStreamCapacity } from '../src/service-events/stream-capacity.ts';
 

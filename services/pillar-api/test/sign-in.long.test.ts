@@ -17,8 +17,7 @@ import {
 } from '@colonnade/contracts';
 import { type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
-import type { JWTPayload } from 'jose';
-import { startOidcIssuer } from '../../../test/support/oidc/issuer.ts';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   assertProblem,
   readAuditRecords,
@@ -26,9 +25,10 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import type { JWTPayload } from 'jose';
 import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { sweepSignIns } from '../src/identity/sign-ins.ts';
 

@@ -4,9 +4,9 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { JobRound } from '../../../packages/service-kit/src/jobs/index.ts';
-import { startTestNats } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { serveSubscriber } from '../src/subscriptions/deliver.ts';
 import { SOURCE_STREAMS, type Subscriber } from '../src/subscriptions/subscriber.ts';
 

@@ -11,9 +11,9 @@ import {
   sendPlain,
   startApiWorld,
   toPlainBody,
-} from '../../../test/support/pillar-api/harness.ts';
-import { readStreamInfo } from '../../../test/support/streams.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { readStreamInfo } from '@colonnade/test-support/streams';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const SECRET = 'correct horse battery staple';
 const SCHEMA = {

@@ -8,8 +8,8 @@ import {
   assertProblem,
   sendPlain,
   startApiWorld,
-} from '../../../test/support/pillar-api/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 describe('an API token that the store fails to save', () => {
   let world: ApiWorld;

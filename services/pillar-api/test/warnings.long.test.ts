@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
-import { startApiWorld } from '../../../test/support/pillar-api/harness.ts';
+import { startApiWorld } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   createToken,
@@ -11,8 +11,8 @@ import {
   IF_MATCH_ANY,
   type JsonRow,
   sendOk,
-} from '../../../test/support/pillar-api/review-requests.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

@@ -19,7 +19,7 @@ import {
   openSqliteStore,
 } from '@colonnade/estate-store';
 import { planMerge } from '@colonnade/merge';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { createEstateCache, type EstateCache } from './estate-cache.ts';
 import { readGrains } from './read-grains.ts';
 

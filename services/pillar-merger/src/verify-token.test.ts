@@ -13,8 +13,8 @@ import {
   WORKLOAD_TOKEN_TYP,
 } from '@colonnade/contracts';
 import { createKeySet } from '@colonnade/identity';
+import { assertMutantsRefused } from '@colonnade/test-support/fuzz';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { assertMutantsRefused } from '../../../test/support/fuzz.ts';
 import { createTokenVerifier } from './verify-token.ts';
 
 type TokenOverrides = {

@@ -18,10 +18,10 @@ import {
 } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
 import type { RedisServer } from '@colonnade/embedded/servers';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { startTestRedis } from '../../../test/support/servers.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { addRefresh, loadFunctions, removeIdleConsumer } from '../src/bridge/functions.ts';
 import { removeDeadConsumers } from '../src/bridge/recovery.ts';
 import { createRedisRefusalWatch } from '../src/bridge/redis-refusals.ts';

@@ -11,7 +11,7 @@ import {
   zBridgeRequest,
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type MergerTestWorld,
   minionTarget,

@@ -7,12 +7,12 @@ import { pipeline } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { BRIDGE_ALIVE_KEY, BRIDGE_EVENT, buildMergerAclRules } from '@colonnade/contracts';
 import { connectBridge, type ServiceProcess } from '@colonnade/embedded';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { startTestRedis } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   BRIDGE_PUBLIC_KEY,
   type MergerTestWorld,

@@ -11,8 +11,8 @@ import {
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   collectionTarget,
   type MergerTestWorld,

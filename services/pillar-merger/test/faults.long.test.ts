@@ -9,7 +9,7 @@ import {
   LIMITS,
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type MergerTestWorld, rootTarget, startWorld, type TestMaster, toPillarOrCode } from './support.ts';
 
 let world: MergerTestWorld;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS, masterRedisUser } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { type MergerTestWorld, rootTarget, startWorld, type TestMaster, toPillarOrCode } from './support.ts';
 
 /** These tests bypass the bridge's function, using only a master's Redis password. */

@@ -6,7 +6,7 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, mergerCompile, mergerExplain } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import type { Mutation } from '@colonnade/estate-store';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type MergerTestWorld,
   minionTarget,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildMergerAclRules } from '@colonnade/contracts';
-import { startRedisWithSentinels } from '../../../test/support/redis-sentinels.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { startRedisWithSentinels } from '@colonnade/test-support/redis-sentinels';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createRedisMemberWatch } from '../src/bridge/members.ts';
 import { createSentinel } from '../src/bridge/redis.ts';
 

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createRoute } from '@colonnade/bus';
 import { type AuditEvent, ColonnadeError, estateRegisterMinion } from '@colonnade/contracts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type MergerTestWorld,
   minionTarget,

@@ -6,11 +6,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { findTestServer, startTestRedis } from '@colonnade/test-support/servers';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { findTestServer, startTestRedis } from '../../../test/support/servers.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   BRIDGE_PUBLIC_KEY,
   type MergerTestWorld,

@@ -27,13 +27,13 @@ import {
 } from '@colonnade/embedded';
 import type { RedisServer } from '@colonnade/embedded/servers';
 import { type EstateStore, type MasterRecord, openSqliteStore } from '@colonnade/estate-store';
+import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
+import { startTestRedis } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
 import { SignJWT } from 'jose';
-import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { startTestRedis } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
 import { createEstateWriter, type EstateWriter, type MasterFields, startTestCall } from './support-estate.ts';
 
 export { startTestCall };

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { copyFile, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { createTestAuthority } from '../../../test/support/certificates.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { startHealthApi } from '../../../test/support/health.ts';
-import { formatDaysFromNow, loadTestCa } from '../../../test/support/pki.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { startHealthApi } from '@colonnade/test-support/health';
+import { formatDaysFromNow, loadTestCa } from '@colonnade/test-support/pki';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type MergerTestWorld,
   rootTarget,

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { BRIDGE_GROUP, bridgeRequestKey } from '@colonnade/contracts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { minionTarget, rootTarget, startWorld, toPillarOrCode } from './support.ts';
 
 const REQUESTS = 2000;

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { runTool } from '../../../test/support/pki.ts';
+import { runTool } from '@colonnade/test-support/pki';
 import { DerReader, TAG } from '../src/rules/go-x509/der.ts';
 
 type PickRandom = <T>(items: readonly T[]) => T;

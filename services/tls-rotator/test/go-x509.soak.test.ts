@@ -4,10 +4,10 @@ import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
-import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
-import { createRandom } from '../../../test/support/random.ts';
-import { seed } from '../../../test/support/seed.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
+import { createRandom } from '@colonnade/test-support/random';
+import { seed } from '@colonnade/test-support/seed';
+import { tempDir } from '@colonnade/test-support/temp';
 import { findGoParseProblem } from '../src/rules/go-x509/certificate.ts';
 import { createSampleCertificates, mutateCertificate } from './certificate-fuzzer.ts';
 

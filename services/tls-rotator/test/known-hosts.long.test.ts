@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { getCaseCount } from '../../../test/support/generated-cases.ts';
-import { runTool } from '../../../test/support/pki.ts';
-import { createRandom } from '../../../test/support/random.ts';
-import { seed } from '../../../test/support/seed.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { runTool } from '@colonnade/test-support/pki';
+import { createRandom } from '@colonnade/test-support/random';
+import { seed } from '@colonnade/test-support/seed';
+import { tempDir } from '@colonnade/test-support/temp';
 import { checkHostKey, parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const SSHD = '/usr/sbin/sshd';

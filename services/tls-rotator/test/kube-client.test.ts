@@ -5,9 +5,9 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { test } from 'node:test';
-import { createTestCa } from '../../../test/support/pki.ts';
-import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createKubeClient } from '../src/kube/client.ts';
 
 const skip = skipWithoutPrograms('openssl');

@@ -2,10 +2,10 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { renderProductionNatsConfig } from '@colonnade/bus';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { startTcpBalancer } from '../../../test/support/kube-nodes/balancer.ts';
-import type { KubeadmCluster } from '../../../test/support/kubeadm/cluster.ts';
-import { createTestCa } from '../../../test/support/pki.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { startTcpBalancer } from '@colonnade/test-support/kube-nodes/balancer';
+import type { KubeadmCluster } from '@colonnade/test-support/kubeadm/cluster';
+import { createTestCa } from '@colonnade/test-support/pki';
 
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator', import.meta.url);
 const COLONNADE = `${process.execPath} ${getCliPath()}`;

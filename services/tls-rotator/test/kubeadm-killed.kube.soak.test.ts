@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
-import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import type { KubeadmNode } from '@colonnade/test-support/kubeadm/node';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   type KubeadmPlane,
   MANIFEST_PATH,

@@ -2,26 +2,26 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { toPlain } from '@colonnade/value';
-import { startNetwork } from '../../../test/support/kube-nodes/network.ts';
-import { type KubeadmCluster, startKubeadm } from '../../../test/support/kubeadm/cluster.ts';
-import type { ApiServerSetup } from '../../../test/support/kubeadm/kubeadm.ts';
-import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
-import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc/tls-issuer.ts';
-import { createTestCa, type TestCa } from '../../../test/support/pki.ts';
-import { tempDir } from '../../../test/support/temp.ts';
+import { startNetwork } from '@colonnade/test-support/kube-nodes/network';
+import { type KubeadmCluster, startKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import type { ApiServerSetup } from '@colonnade/test-support/kubeadm/kubeadm';
+import type { KubeadmNode } from '@colonnade/test-support/kubeadm/node';
+import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/tls-issuer';
+import { createTestCa, type TestCa } from '@colonnade/test-support/pki';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   buildAuthenticationConfig,
   CONFIG_PATH,
   type SourceSecretData,
   startFakeIngress,
-} from '../../../test/support/tls-rotator/control-plane.ts';
+} from '@colonnade/test-support/tls-rotator/control-plane';
 import {
   type ClusterAdmin,
   createClusterAdmin,
   type Json,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
 import { type InstalledRotator, installRotator } from './kubeadm-install.ts';
 
 export const CA_PATH = '/etc/kubernetes/pki/ingress-ca.crt';

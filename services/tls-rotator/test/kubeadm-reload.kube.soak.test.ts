@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
-import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
+import { skipWithoutKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import type { KubeadmNode } from '@colonnade/test-support/kubeadm/node';
 import {
   type KubeadmPlane,
   MANIFEST_PATH,

@@ -1,10 +1,10 @@
 // Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
-import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
-import type { SourceSecretData } from '../../../test/support/tls-rotator/control-plane.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import type { KubeadmNode } from '@colonnade/test-support/kubeadm/node';
+import type { SourceSecretData } from '@colonnade/test-support/tls-rotator/control-plane';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   CA_PATH,
   type KubeadmPlane,

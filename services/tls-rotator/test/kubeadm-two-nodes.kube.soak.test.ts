@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
-import { FATAL_CA } from '../../../test/support/kubeadm/images.ts';
+import { skipWithoutKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import { FATAL_CA } from '@colonnade/test-support/kubeadm/images';
 import {
   type KubeadmPlane,
   logIn,

@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import { PLAIN_USER } from '../../../test/support/kube-nodes/node-files.ts';
-import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
-import { runTool } from '../../../test/support/pki.ts';
-import { soakTest } from '../../../test/support/soak-test.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import { PLAIN_USER } from '@colonnade/test-support/kube-nodes/node-files';
+import type { TestNode } from '@colonnade/test-support/kube-nodes/nodes';
+import { runTool } from '@colonnade/test-support/pki';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import {
   type ControlPlane,
   type SourceSecretData,
   startControlPlane,
   waitUntilRotated,
-} from '../../../test/support/tls-rotator/control-plane.ts';
-import { type Json, startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/control-plane';
+import { type Json, startRotator, type TestRotator } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { ingressTlsPath } from '../src/kube/client.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
-import { createRandom } from '../../../test/support/random.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { type ControlPlane, startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
-import { type RotatorProcess, startRotatorProcess } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import type { TestNode } from '@colonnade/test-support/kube-nodes/nodes';
+import { createRandom } from '@colonnade/test-support/random';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
+import { type ControlPlane, startControlPlane } from '@colonnade/test-support/tls-rotator/control-plane';
+import { type RotatorProcess, startRotatorProcess } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const SEED = 7;
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };

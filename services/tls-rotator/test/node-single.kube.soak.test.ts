@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
-import { createKubectlShell } from '../../../test/support/kubectl.ts';
-import { runTool } from '../../../test/support/pki.ts';
-import { type ControlPlane, startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
-import { startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import type { TestNode } from '@colonnade/test-support/kube-nodes/nodes';
+import { createKubectlShell } from '@colonnade/test-support/kubectl';
+import { runTool } from '@colonnade/test-support/pki';
+import { type ControlPlane, startControlPlane } from '@colonnade/test-support/tls-rotator/control-plane';
+import { startRotator, type TestRotator } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutNodes, skipWithoutSystemd } from '../../../test/support/kube-nodes/network.ts';
-import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutNodes, skipWithoutSystemd } from '@colonnade/test-support/kube-nodes/network';
+import { startNodes, type TestNode, type TestNodes } from '@colonnade/test-support/kube-nodes/nodes';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createNodeSession, type NodeSession, type NodeSessionAccess } from '../src/nodes/session.ts';
 import { sha256Hex } from '../src/rules/certificates.ts';
 import { NO_FILE } from '../src/rules/node-facts.ts';

@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createSecureContext, createServer } from 'node:tls';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { createKubectlShell, type KubectlShell } from '../../../test/support/kubectl.ts';
-import { createTestCa, getFingerprint, type IssuedCertificate } from '../../../test/support/pki.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { createKubectlShell, type KubectlShell } from '@colonnade/test-support/kubectl';
+import { createTestCa, getFingerprint, type IssuedCertificate } from '@colonnade/test-support/pki';
 import {
   type ClusterAdmin,
   callOrThrow,
@@ -17,8 +17,8 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createSourceKinds } from './source-kinds.ts';
 
 const WAIT_OPTIONS = { limitMs: 60_000, everyMs: 100 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import { startControlPlane } from '../../../test/support/tls-rotator/control-plane.ts';
-import { startRotator } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import { startControlPlane } from '@colonnade/test-support/tls-rotator/control-plane';
+import { startRotator } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 describe('a rotation with the timings of a real cluster', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import type { TestNode } from '@colonnade/test-support/kube-nodes/nodes';
 import {
   CONFIG_PATH,
   type ControlPlane,
@@ -12,9 +12,9 @@ import {
   startControlPlane,
   waitUntilFreshTokensAccepted,
   waitUntilRotated,
-} from '../../../test/support/tls-rotator/control-plane.ts';
-import { startRotator, type TestRotator } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/control-plane';
+import { startRotator, type TestRotator } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 200 };
 const METRICS_ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/colonnade-tls-rotator-reload';

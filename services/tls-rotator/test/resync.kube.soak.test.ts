@@ -3,10 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { createTestCa } from '../../../test/support/pki.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -15,8 +15,8 @@ import {
   type TestRotator,
   writeKubeconfig,
   writeRestrictedKubeconfig,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   createKubeClient,
   type KubeClient,

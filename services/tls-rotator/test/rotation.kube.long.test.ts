@@ -2,21 +2,21 @@ import assert from 'node:assert/strict';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { getCliPath } from '../../../test/support/bundles.ts';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
-import { getFingerprint } from '../../../test/support/pki.ts';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { runInPipe } from '../../../test/support/terminal.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { skipWithoutNodes } from '@colonnade/test-support/kube-nodes/network';
+import { getFingerprint } from '@colonnade/test-support/pki';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { runInPipe } from '@colonnade/test-support/terminal';
 import {
   type ControlPlane,
   rotateTo,
   type SourceSecretData,
   startControlPlane,
   waitUntilFreshTokensAccepted,
-} from '../../../test/support/tls-rotator/control-plane.ts';
-import { startRotator } from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/control-plane';
+import { startRotator } from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 const CLI = getCliPath();
 const WAIT_OPTIONS = { limitMs: 240_000, everyMs: 200 };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { createTestCa, getFingerprint, type TestCa } from '../../../test/support/pki.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { createTestCa, getFingerprint, type TestCa } from '@colonnade/test-support/pki';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import {
   applyManifests,
   type ClusterAdmin,
@@ -12,8 +12,8 @@ import {
   startRotator,
   type TestRotator,
   writeRestrictedKubeconfig,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 
 type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { createTestCa, type IssuedCertificate } from '../../../test/support/pki.ts';
+import { createTestCa, type IssuedCertificate } from '@colonnade/test-support/pki';
 
 type SourceKind = { texts: Record<string, string>; leaf: string; type: string };
 

@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { auditSubject, eventSubject } from '@colonnade/contracts';
 import { createSecret } from '@colonnade/service-kit';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { startRealBus } from '../../../test/support/real-bus.ts';
-import { skipWithout } from '../../../test/support/servers.ts';
-import { tempDir } from '../../../test/support/temp.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+import { startRealBus } from '@colonnade/test-support/real-bus';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createDeferredBus } from '../src/record/deferred-bus.ts';
 import { openSpool, type SpoolItem } from '../src/record/spool.ts';
 

@@ -3,16 +3,16 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { findFreePort } from '../../../test/support/free-port.ts';
-import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { type TempDir, tempDir } from '../../../test/support/temp.ts';
+import { skipWithoutKube } from '@colonnade/test-support/find-kube';
+import { findFreePort } from '@colonnade/test-support/free-port';
+import { type Kube, startKube } from '@colonnade/test-support/kube';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import {
   callOrThrow,
   createClusterAdmin,
   writeKubeconfig,
-} from '../../../test/support/tls-rotator/harness.ts';
-import { waitFor } from '../../../test/support/wait-for.ts';
+} from '@colonnade/test-support/tls-rotator/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createKubeClient, type KubeClient } from '../src/kube/client.ts';
 import { type Reflector, startReflector } from '../src/kube/reflector.ts';
 

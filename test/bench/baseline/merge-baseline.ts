@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Child, startChild, waitUntilReady } from '@colonnade/embedded/servers';
+import { startTestNats, startTestRedis } from '@colonnade/test-support/servers';
+import { tempDir } from '@colonnade/test-support/temp';
 import { Redis } from 'ioredis';
-import { startTestNats, startTestRedis } from '../../support/servers.ts';
-import { tempDir } from '../../support/temp.ts';
 import { encryptEnvelope, parseKek } from './envelope.ts';
 
 export type MergeBaseline = AsyncDisposable & {

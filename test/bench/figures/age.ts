@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import process from 'node:process';
+import { createEstateWriter } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
-import { createEstateWriter } from '../../support/stack.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { interleaveCalls, type Spread } from '../measure.ts';
 import {

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { AUDIT_STREAM } from '@colonnade/contracts';
+import { buildAuditEvent, prepareSink, publish } from '@colonnade/test-support/audit/sink';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { buildAuditEvent, prepareSink, publish } from '../../support/audit/sink.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { auditSubject, startCall } from '@colonnade/contracts';
-import { startApp } from '../../support/audit/app.ts';
-import { startRealBus } from '../../support/real-bus.ts';
+import { startApp } from '@colonnade/test-support/audit/app';
+import { startRealBus } from '@colonnade/test-support/real-bus';
 import type { BenchFigure } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
 

@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { RunningServer } from '@colonnade/embedded/servers';
-import { waitFor } from '../../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { BenchFigure, BenchOptions, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 import { type BenchStack, type BenchStore, requestPillar, startBenchStack } from '../support/bench-stack.ts';

@@ -1,6 +1,6 @@
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from '../../console/browser.ts';
 import { BIG_MINION_SCREEN, fillFleet, fillShopEstate, MASTER, writeHook } from '../../console/estate.ts';
-import { createEstateWriter, startTestStack, type TestStack } from '../../support/stack.ts';
 import type { BenchFigure, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 

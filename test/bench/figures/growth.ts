@@ -1,8 +1,8 @@
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
-import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 import {

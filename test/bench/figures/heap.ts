@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { createEstateWriter } from '../../support/stack.ts';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 import {

@@ -2,9 +2,9 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { createHookFolder } from '@colonnade/test-support/hook-runner/hook-folder';
+import { tempDir } from '@colonnade/test-support/temp';
 import { openRunStore } from '../../../services/hook-runner/src/store/run-store.ts';
-import { createHookFolder } from '../../support/hook-runner/hook-folder.ts';
-import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 

@@ -11,10 +11,10 @@ import {
 } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createTaskView, createWorkloadVerifier } from '@colonnade/identity';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { jwtVerify, SignJWT } from 'jose';
 import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
-import { tempDir } from '../../support/temp.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveCalls } from '../measure.ts';
 

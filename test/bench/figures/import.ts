@@ -1,6 +1,6 @@
 import type { ApiClient } from '@colonnade/embedded';
+import { generateDatabaseName } from '@colonnade/test-support/mongo';
 import { type Db, type Document, MongoClient } from 'mongodb';
-import { generateDatabaseName } from '../../support/mongo.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 import { importRecords, startBenchStack } from '../support/bench-stack.ts';

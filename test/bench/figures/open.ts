@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { startOpenBao } from '../../support/openbao.ts';
+import { startOpenBao } from '@colonnade/test-support/openbao';
 import { decryptEnvelope, encryptEnvelope, parseKek } from '../baseline/envelope.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, measureSyncRate, runLoad, type Spread } from '../measure.ts';

@@ -1,5 +1,5 @@
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import { fromPlain } from '@colonnade/value';
-import { createEstateWriter } from '../../support/stack.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
 import { requestPillar, startBenchStack } from '../support/bench-stack.ts';

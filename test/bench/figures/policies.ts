@@ -1,4 +1,4 @@
-import { createEstateWriter } from '../../support/stack.ts';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import type { BenchFigure } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
 import { fillBenchEstate, requestPillar, startBenchStack } from '../support/bench-stack.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { tempDir } from '../../support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, type Spread } from '../measure.ts';
 import { startBenchStack, warmUpMerges } from '../support/bench-stack.ts';

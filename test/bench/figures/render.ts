@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { getCliPath } from '../../support/bundles.ts';
-import { tempDir } from '../../support/temp.ts';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { tempDir } from '@colonnade/test-support/temp';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 

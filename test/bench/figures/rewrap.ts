@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
 import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { waitFor } from '../../support/wait-for.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials, runLoad } from '../measure.ts';
 import {

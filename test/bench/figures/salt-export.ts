@@ -1,7 +1,7 @@
 import { cp } from 'node:fs/promises';
 import path from 'node:path';
-import { startTestStack } from '../../support/stack.ts';
-import { tempDir } from '../../support/temp.ts';
+import { startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { BenchFigure } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 import { setUpSaltMaster } from '../support/salt-master.ts';

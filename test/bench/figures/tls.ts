@@ -1,5 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { startKube } from '@colonnade/test-support/kube';
+import { tempDir } from '@colonnade/test-support/temp';
+import { writeKubeconfig } from '@colonnade/test-support/tls-rotator/harness';
 import {
   createKubeClient,
   type KubeClient,
@@ -13,9 +16,6 @@ import {
   type TargetView,
   toTargetView,
 } from '../../../services/tls-rotator/src/secrets/write-target.ts';
-import { startKube } from '../../support/kube.ts';
-import { tempDir } from '../../support/temp.ts';
-import { writeKubeconfig } from '../../support/tls-rotator/harness.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials } from '../measure.ts';
 

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { startOpenBao } from '@colonnade/test-support/openbao';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { createEstateWriter } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { startOpenBao } from '../../support/openbao.ts';
-import { startTestNats } from '../../support/servers.ts';
-import { createEstateWriter } from '../../support/stack.ts';
-import { tempDir } from '../../support/temp.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
 import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../support/bench-stack.ts';

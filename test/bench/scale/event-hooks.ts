@@ -5,7 +5,7 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
-import { createExchangeTestClient } from '../../support/exchange-client.ts';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
 import { type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad } from '../measure.ts';
 import { createArrivalTracker } from '../support/arrivals.ts';

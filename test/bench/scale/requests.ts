@@ -1,5 +1,5 @@
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
-import { createEstateWriter } from '../../support/stack.ts';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import type { BenchOptions, BenchRow } from '../figure.ts';
 import { fillBenchEstate, NO_RATE_LIMIT, requestPillar, startBenchStack } from '../support/bench-stack.ts';
 import { prepareDecryption } from '../support/decryption.ts';

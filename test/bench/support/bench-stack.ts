@@ -13,11 +13,11 @@ import {
   type Stack,
   startStack,
 } from '@colonnade/embedded';
+import { generateDatabaseName } from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { createEstateWriter } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { generateDatabaseName } from '../../support/mongo.ts';
-import { startReplicaSet } from '../../support/replica-set.ts';
-import { createEstateWriter } from '../../support/stack.ts';
-import { tempDir } from '../../support/temp.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
 export const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };

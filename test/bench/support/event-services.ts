@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import type { Stack } from '@colonnade/embedded';
+import { createExchangeTestClient, type EnrolledHost } from '@colonnade/test-support/exchange-client';
+import { startTestNats } from '@colonnade/test-support/servers';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { createExchangeTestClient, type EnrolledHost } from '../../support/exchange-client.ts';
-import { startTestNats } from '../../support/servers.ts';
-import { startTestStack, type TestStack } from '../../support/stack.ts';
 import { createArrivalTracker } from './arrivals.ts';
 
 /** Publishes an event from the service whose turn it is, and waits until its subscriber has it. */

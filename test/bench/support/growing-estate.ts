@@ -8,11 +8,11 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { addSchema, type BenchStack, importRecords } from './bench-stack.ts';
 import { openBenchStore } from './fill-store.ts';
 

@@ -5,8 +5,8 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { getProgramPath } from '@colonnade/test-support/bundles';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { getProgramPath } from '../../support/bundles.ts';
 import type { BenchStack } from './bench-stack.ts';
 import { buildSettings, type EstateShape, MASTER } from './growing-estate.ts';
 

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
-import { eventually } from '../../support/eventually.ts';
-import { tempDir } from '../../support/temp.ts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { tempDir } from '@colonnade/test-support/temp';
 
 const PRELOAD = new URL('../../fixtures/report-heap.ts', import.meta.url).href;
 

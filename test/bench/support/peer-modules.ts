@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { generateDatabaseName } from '@colonnade/test-support/mongo';
+import { startOpenBao } from '@colonnade/test-support/openbao';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { startTestRedis } from '@colonnade/test-support/servers';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
-import { generateDatabaseName } from '../../support/mongo.ts';
-import { startOpenBao } from '../../support/openbao.ts';
-import { startReplicaSet } from '../../support/replica-set.ts';
-import { startTestRedis } from '../../support/servers.ts';
 import { createGpgKey } from './gpg.ts';
 
 const run = promisify(execFile);

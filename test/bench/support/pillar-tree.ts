@@ -3,8 +3,8 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { createRandom, type Random } from '@colonnade/test-support/random';
 import { stringify } from 'yaml';
-import { createRandom, type Random } from '../../support/random.ts';
 import type { GpgKey } from './gpg.ts';
 
 const ROLES = ['web', 'db', 'mail', 'proxy'];

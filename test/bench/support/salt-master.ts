@@ -3,8 +3,8 @@ import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
-import { ensureVenv, readRequirements } from '../../support/python.ts';
-import { copyRedisLibrary } from '../../support/salt.ts';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
 
 const run = promisify(execFile);
 const root = path.join(import.meta.dirname, '..', '..', '..');

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
-import { ensureVenv, readRequirements } from '../../support/python.ts';
+import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { BENCH_MINION } from './bench-stack.ts';
 
 const root = path.join(import.meta.dirname, '..', '..', '..');

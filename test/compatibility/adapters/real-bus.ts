@@ -1,8 +1,8 @@
 import type { Bus } from '@colonnade/bus';
 import type { BusUser } from '@colonnade/contracts';
-import * as current from '../../support/real-bus.ts';
+import * as current from '@colonnade/test-support/real-bus';
 
-export { disableRedelivery as neverRedeliver, headers } from '../../support/real-bus.ts';
+export { disableRedelivery as neverRedeliver, headers } from '@colonnade/test-support/real-bus';
 
 export async function startRealBus(options?: current.RealBusOptions) {
   const bus = await current.startRealBus(options);

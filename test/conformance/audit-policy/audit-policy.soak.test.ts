@@ -5,9 +5,9 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { type AuditAttributes, compilePolicy, loadPolicy } from '@colonnade/audit';
 import { ColonnadeError } from '@colonnade/contracts';
-import { buildGo, skipWithoutGo } from '../../support/go.ts';
-import { createRandom } from '../../support/random.ts';
-import { seed } from '../../support/seed.ts';
+import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
+import { createRandom } from '@colonnade/test-support/random';
+import { seed } from '@colonnade/test-support/seed';
 import { generatePolicy, generateRequest } from './generate.ts';
 
 /** Only 3% have an error that Kubernetes locates, and every seed must bring a hundred of those. */

@@ -1,5 +1,5 @@
 import type { AuditAttributes } from '@colonnade/audit';
-import type { Random } from '../../support/random.ts';
+import type { Random } from '@colonnade/test-support/random';
 import { rulePatterns, sampleValues } from './sample-values.ts';
 import { type DocumentTree, toJson, toYaml } from './tree.ts';
 

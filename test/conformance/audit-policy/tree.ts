@@ -1,4 +1,4 @@
-import type { Random } from '../../support/random.ts';
+import type { Random } from '@colonnade/test-support/random';
 
 /** A document to write as JSON or YAML. Maps may contain duplicate keys. */
 export type DocumentTree =

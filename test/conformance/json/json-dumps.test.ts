@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { fc } from '@colonnade/test-support/property';
+import { seed } from '@colonnade/test-support/seed';
 import { parseValue, stringifyCanonical, toCanonicalBytes, valuesEqual } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import { getCaseCount } from '../../support/generated-cases.ts';
-import { skipWithoutPrograms } from '../../support/programs.ts';
-import { fc } from '../../support/property.ts';
-import { seed } from '../../support/seed.ts';
 
 const skip = skipWithoutPrograms('python3');
 

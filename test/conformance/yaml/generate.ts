@@ -1,4 +1,4 @@
-import { fc } from '../../support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 
 /** Words that YAML parsers are likely to interpret differently. */
 

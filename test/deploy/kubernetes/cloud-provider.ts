@@ -1,6 +1,6 @@
 // Supplies volumes and load balancer addresses on demand, as a cloud provider would.
 import { mkdir, rm } from 'node:fs/promises';
-import type { KubeadmNode } from '../../support/kubeadm/node.ts';
+import type { KubeadmNode } from '@colonnade/test-support/kubeadm/node';
 import type { KubeApi, Resource } from './api.ts';
 
 type Claim = Resource & {

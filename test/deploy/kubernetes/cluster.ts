@@ -1,10 +1,10 @@
 // A real Kubernetes cluster with one node, which lives in namespaces and cgroups of its own.
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { skipWithoutKubeadm } from '../../support/kubeadm/cluster.ts';
-import { createNodeShell } from '../../support/kubeadm/node.ts';
-import { writeOciLayout } from '../../support/kubeadm/oci.ts';
-import { tempDir } from '../../support/temp.ts';
+import { skipWithoutKubeadm } from '@colonnade/test-support/kubeadm/cluster';
+import { createNodeShell } from '@colonnade/test-support/kubeadm/node';
+import { writeOciLayout } from '@colonnade/test-support/kubeadm/oci';
+import { tempDir } from '@colonnade/test-support/temp';
 import { skipWithoutContainerTools } from '../container-tools.ts';
 import { VOLUMES_DIR } from './cloud-provider.ts';
 import type { ImageBuild } from './image.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { mkdtemp } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { runShellIn } from '@colonnade/test-support/protectors';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
-import { runShellIn } from '../../support/protectors.ts';
-import { LAST_RELEASE } from '../../support/releases.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { buildColonnadeImage } from './image.ts';

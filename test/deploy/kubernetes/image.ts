@@ -4,8 +4,8 @@ import { hash } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
-import type { OciImage } from '../../support/kubeadm/oci.ts';
-import { tempDir } from '../../support/temp.ts';
+import type { OciImage } from '@colonnade/test-support/kubeadm/oci';
+import { tempDir } from '@colonnade/test-support/temp';
 import { buildBaseImages, runWithPodman } from '../container-images.ts';
 import { IMAGE_ENV } from './stand-in-images.ts';
 

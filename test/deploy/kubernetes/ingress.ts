@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
-import { createTestAuthority } from '../../support/certificates.ts';
 import type { Operator } from '../operator.ts';
 
 /** The Service doesn't exist yet when HAProxy starts, so HAProxy looks for it until it does. */

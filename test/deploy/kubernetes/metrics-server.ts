@@ -1,7 +1,7 @@
 // Kubernetes' own metrics-server, built from source. It runs on the node instead of in a pod.
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { buildGo } from '../../support/go.ts';
+import { buildGo } from '@colonnade/test-support/go';
 import type { Cluster } from './cluster.ts';
 import { NODE_ADDRESS } from './network.ts';
 import { KUBECONFIG, KUBECTL } from './node.ts';

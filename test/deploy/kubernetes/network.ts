@@ -2,8 +2,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { runCommand } from '@colonnade/embedded/servers';
-import { startJanitor } from '../../support/janitor.ts';
-import { REMOVE_NAMESPACE } from '../../support/kube-nodes/network.ts';
+import { startJanitor } from '@colonnade/test-support/janitor';
+import { REMOVE_NAMESPACE } from '@colonnade/test-support/kube-nodes/network';
 
 export const NODE_ADDRESS = '192.0.2.1';
 export const POD_RANGE = '10.244.0.0/16';

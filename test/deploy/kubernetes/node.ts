@@ -8,16 +8,16 @@ import {
   installOnce,
   runCommand,
 } from '@colonnade/embedded/servers';
-import { installFromConda } from '../../support/conda.ts';
-import { runKubeadm } from '../../support/kubeadm/kubeadm.ts';
+import { installFromConda } from '@colonnade/test-support/conda';
+import { runKubeadm } from '@colonnade/test-support/kubeadm/kubeadm';
 import {
   bootNode,
   type KubeadmAssets,
   type KubeadmNode,
   prepareKubeadmAssets,
-} from '../../support/kubeadm/node.ts';
-import { installNodePrograms } from '../../support/kubeadm/programs.ts';
-import { waitFor } from '../../support/wait-for.ts';
+} from '@colonnade/test-support/kubeadm/node';
+import { installNodePrograms } from '@colonnade/test-support/kubeadm/programs';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { connectToKubeApi } from './api.ts';
 import { provideAddresses, provideVolumes } from './cloud-provider.ts';
 import { NODE_ADDRESS, POD_RANGE, SERVICE_RANGE, startNodeNetwork } from './network.ts';

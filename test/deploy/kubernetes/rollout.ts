@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type WaitOptions, waitFor } from '../../support/wait-for.ts';
+import { type WaitOptions, waitFor } from '@colonnade/test-support/wait-for';
 import type { Operator } from '../operator.ts';
 
 export const ROLLOUT_WAIT: WaitOptions = { limitMs: 420_000, everyMs: 3000 };

@@ -1,7 +1,7 @@
 // Each test reports how many of Salt's requests failed. On a quiet machine, only the kills should fail any.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { waitFor } from '../../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { ROLLOUT_WAIT } from './rollout.ts';
 import { requestPasswordInSalt, runWithSaltTraffic } from './salt.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
-import { waitFor } from '../../support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type SaltRequestResult, startSaltRequests } from '../salt-requests.ts';
 import { ROLLOUT_WAIT } from './rollout.ts';
 import { type KubeSite, PASSWORD } from './site.ts';

@@ -1,9 +1,9 @@
 // An installation in the test cluster, and its operator on a machine outside the cluster.
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { installFromConda } from '../../support/conda.ts';
-import { installRelease } from '../../support/releases.ts';
-import { waitFor } from '../../support/wait-for.ts';
+import { installFromConda } from '@colonnade/test-support/conda';
+import { installRelease } from '@colonnade/test-support/releases';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkout, createOperator, type Operator } from '../operator.ts';
 import { ADDRESS_LABEL } from './cloud-provider.ts';
 import type { Cluster } from './cluster.ts';

@@ -2,12 +2,12 @@
 import { hash } from 'node:crypto';
 import path from 'node:path';
 import { findNatsServer, getToolsCacheDir, installOnce } from '@colonnade/embedded/servers';
+import { installFromConda } from '@colonnade/test-support/conda';
+import { prepareControlPlane } from '@colonnade/test-support/kubeadm/images';
+import { writeOciLayout } from '@colonnade/test-support/kubeadm/oci';
+import type { NodePrograms } from '@colonnade/test-support/kubeadm/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
-import { installFromConda } from '../../support/conda.ts';
-import { prepareControlPlane } from '../../support/kubeadm/images.ts';
-import { writeOciLayout } from '../../support/kubeadm/oci.ts';
-import type { NodePrograms } from '../../support/kubeadm/programs.ts';
-import { tempDir } from '../../support/temp.ts';
 import { buildBaseImages, runWithPodman } from '../container-images.ts';
 
 /** Each image gets only programs that the official one has too. */

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { listLogParts, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM } from '@colonnade/contracts';
+import { readAnchors, readStreamInfo } from '@colonnade/test-support/streams';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { readAnchors, readStreamInfo } from '../../support/streams.ts';
-import { waitFor } from '../../support/wait-for.ts';
 import { type RunHistory, recordViolation } from '../history.ts';
 
 const DRAIN_TIMEOUT_MS = 60_000;

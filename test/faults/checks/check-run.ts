@@ -1,6 +1,6 @@
-import { scanFolderForSecrets } from '../../support/secret-leaks.ts';
-import { readEvents, type StreamedEvent } from '../../support/streams.ts';
-import { waitFor } from '../../support/wait-for.ts';
+import { scanFolderForSecrets } from '@colonnade/test-support/secret-leaks';
+import { readEvents, type StreamedEvent } from '@colonnade/test-support/streams';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type RunHistory, recordViolation } from '../history.ts';
 import type { ObservedSystem } from '../system.ts';
 import { checkAuditLog } from './audit-log.ts';

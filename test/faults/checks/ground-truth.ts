@@ -1,6 +1,6 @@
 import type { ApiClient } from '@colonnade/embedded';
+import type { StreamedEvent } from '@colonnade/test-support/streams';
 import { fromPlain, type Value } from '@colonnade/value';
-import type { StreamedEvent } from '../../support/streams.ts';
 import { ABSENT, type RunHistory, recordViolation, type ValueId } from '../history.ts';
 import {
   FIXED_INITIAL_VALUE,

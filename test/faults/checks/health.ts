@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HealthProblem } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { waitFor } from '../../support/wait-for.ts';
 import {
   getCallTime,
   getReturnTime,

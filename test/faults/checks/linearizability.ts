@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { buildGo } from '../../support/go.ts';
+import { buildGo } from '@colonnade/test-support/go';
 import {
   ABSENT,
   type RegisterOperation,

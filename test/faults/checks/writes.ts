@@ -1,4 +1,4 @@
-import type { StreamedEvent } from '../../support/streams.ts';
+import type { StreamedEvent } from '@colonnade/test-support/streams';
 import { ABSENT, type RegisterOperation, type RunHistory, recordViolation } from '../history.ts';
 import type { GroundTruth, RegisterVersion } from './ground-truth.ts';
 

@@ -11,14 +11,14 @@ import {
   registerMaster,
 } from '@colonnade/embedded';
 import { type RunningServer, runCommand } from '@colonnade/embedded/servers';
-import { createFaultyHost } from '../../support/faulty-host.ts';
-import { startNatsCluster } from '../../support/nats-cluster.ts';
-import { openProxyLink, type ProxyLink } from '../../support/proxy-link.ts';
-import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
-import { startReplicaSet } from '../../support/replica-set.ts';
-import { REPO_ROOT } from '../../support/repo-root.ts';
-import { mountSmallDisk, skipWithoutMount } from '../../support/small-disk.ts';
-import { tempDir } from '../../support/temp.ts';
+import { createFaultyHost } from '@colonnade/test-support/faulty-host';
+import { startNatsCluster } from '@colonnade/test-support/nats-cluster';
+import { openProxyLink, type ProxyLink } from '@colonnade/test-support/proxy-link';
+import { type RedisWithSentinels, startRedisWithSentinels } from '@colonnade/test-support/redis-sentinels';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { tempDir } from '@colonnade/test-support/temp';
 import { addObserverUser, connectNatsObserver } from '../nats-observer.ts';
 import { ELECTION_TIMEOUT_MS, type FindLeader, type SystemUnderTest } from '../system.ts';
 import { createPublisher } from '../workload/background-clients.ts';

@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { ServiceProcess } from '@colonnade/embedded';
-import { type FaultyHost, fillDisk, waitUntilOutOfService } from '../../support/faulty-host.ts';
-import { waitFor } from '../../support/wait-for.ts';
+import { type FaultyHost, fillDisk, waitUntilOutOfService } from '@colonnade/test-support/faulty-host';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import type { FaultChoice } from '../schedule.ts';
 
 /** A fault that leaves processes running, although they cannot do their work. */

@@ -1,9 +1,9 @@
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import type { RunningServer } from '@colonnade/embedded/servers';
+import type { NatsCluster } from '@colonnade/test-support/nats-cluster';
+import type { RedisWithSentinels } from '@colonnade/test-support/redis-sentinels';
+import { readStreamInfo } from '@colonnade/test-support/streams';
 import { Redis } from 'ioredis';
-import type { NatsCluster } from '../../support/nats-cluster.ts';
-import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
-import { readStreamInfo } from '../../support/streams.ts';
 import { connectNatsObserver } from '../nats-observer.ts';
 
 /** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting `excludedServer`. */

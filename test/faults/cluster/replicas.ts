@@ -3,14 +3,14 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type InstallationSecrets, type ServiceProcess, startService } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import {
   getBundlePath,
   getProgramPath,
   PROGRAMS,
   type ProgramName,
 } from '../../../packages/service-kit/src/programs.ts';
-import { REPO_ROOT } from '../../support/repo-root.ts';
-import { waitFor } from '../../support/wait-for.ts';
 
 /** Listed in the upgrade order from docs/operate/upgrade.md. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;

@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '@colonnade/embedded';
+import { startFakeWebhook } from '@colonnade/test-support/fake-webhook';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { startFakeWebhook } from '../../support/fake-webhook.ts';
 import { getCallTime, type RunHistory, recordAttempt } from '../history.ts';
 
 export type BackgroundClient = {

@@ -1,6 +1,6 @@
 import type { ApiClient } from '@colonnade/embedded';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import { createEstateWriter } from '../../support/stack.ts';
 import type { ValueId } from '../history.ts';
 
 /** A slot for one pillar, and the minions that can see it. */

@@ -1,8 +1,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 import type { ValueObject } from '@colonnade/value';
-import { createEstateWriter } from '../../support/stack.ts';
 import { type BackgroundClient, callPlain, type Obstacle, toBearerHeaders } from './background-clients.ts';
 
 export const GUARDED_MASTER = 'm3';

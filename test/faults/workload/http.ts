@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ApiClient, ApiClientResponse } from '@colonnade/embedded';
-import { findSecretLeaks } from '../../support/secret-leaks.ts';
+import { findSecretLeaks } from '@colonnade/test-support/secret-leaks';
 import {
   getCallTime,
   getReturnTime,

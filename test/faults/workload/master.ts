@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type BridgeReply, ColonnadeError } from '@colonnade/contracts';
 import type { RequestPillar } from '@colonnade/embedded';
+import type { Random } from '@colonnade/test-support/random';
+import { findSecretLeaks } from '@colonnade/test-support/secret-leaks';
 import type { Value } from '@colonnade/value';
-import type { Random } from '../../support/random.ts';
-import { findSecretLeaks } from '../../support/secret-leaks.ts';
 import {
   ABSENT,
   getCallTime,

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Random } from '@colonnade/test-support/random';
 import type { Value } from '@colonnade/value';
 import { fromPlain } from '@colonnade/value';
-import type { Random } from '../../support/random.ts';
 import {
   ABSENT,
   type RegisterOperation,

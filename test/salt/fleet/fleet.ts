@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { createFaultyHost } from '../../support/faulty-host.ts';
-import { createEstateWriter, startTestStack } from '../../support/stack.ts';
-import { tempDir } from '../../support/temp.ts';
-import { waitFor } from '../../support/wait-for.ts';
+import { createFaultyHost } from '@colonnade/test-support/faulty-host';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type MasterHost, type Pillar, startMasterHost } from './master-host.ts';
 import { createSites, getSiteSecret } from './sites.ts';
 

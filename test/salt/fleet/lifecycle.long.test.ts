@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { waitUntilBackInService } from '../../support/faulty-host.ts';
-import { getCaseCount } from '../../support/generated-cases.ts';
-import { createHealthClient } from '../../support/health.ts';
-import { skipWithoutSalt } from '../../support/python.ts';
-import { createRandom } from '../../support/random.ts';
-import { seed } from '../../support/seed.ts';
-import { skipWithout } from '../../support/servers.ts';
-import { waitFor } from '../../support/wait-for.ts';
+import { waitUntilBackInService } from '@colonnade/test-support/faulty-host';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { skipWithoutSalt } from '@colonnade/test-support/python';
+import { createRandom } from '@colonnade/test-support/random';
+import { seed } from '@colonnade/test-support/seed';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type Fleet, type FleetMinion, LONG_WAIT, startFleet } from './fleet.ts';
 import { SITES } from './sites.ts';
 

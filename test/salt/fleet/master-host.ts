@@ -4,8 +4,8 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ApiClient, MasterCredentials } from '@colonnade/embedded';
-import { ensureVenv } from '../../support/python.ts';
-import { REPO_ROOT } from '../../support/repo-root.ts';
+import { ensureVenv } from '@colonnade/test-support/python';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 
 export type Pillar = { [name: string]: unknown; _errors?: string[] };
 export type MasterHost = Awaited<ReturnType<typeof startMasterHost>>;

@@ -1,5 +1,5 @@
 import type { ApiClient } from '@colonnade/embedded';
-import { createEstateWriter } from '../../support/stack.ts';
+import { createEstateWriter } from '@colonnade/test-support/stack';
 
 export const SITES = ['ber', 'ams', 'par'];
 

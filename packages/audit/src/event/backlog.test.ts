@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createRecordingTelemetry } from '../../../../test/support/audit/app.ts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { createRecordingTelemetry } from '@colonnade/test-support/audit/app';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createAuditBacklog } from './backlog.ts';
 import type { AuditBatch } from './batcher.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { decodeAuditMessage, encode, zAuditEvent } from '@colonnade/contracts';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { type AuditBatch, createBatcher } from './batcher.ts';
 
 function buildEncodedEvent(auditID: string): Uint8Array {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { AUDIT_TRUNCATED, decodeAuditMessage, encode, LIMITS, zAuditEvent } from '@colonnade/contracts';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { buildEvent, encodeEvent, MAX_EVENT_BYTES } from './build-event.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 

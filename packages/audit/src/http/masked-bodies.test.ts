@@ -18,10 +18,10 @@ import {
   zTokenCreated,
   zValue,
 } from '@colonnade/contracts';
+import { fc } from '@colonnade/test-support/property';
 import { fromPlain, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { z } from 'zod';
-import { fc } from '../../../../test/support/property.ts';
 import { maskBody } from './masked-bodies.ts';
 
 const maskPlainBody = (schema: z.ZodType, body: object, accepted = true) => {

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createMetrics } from '@colonnade/service-kit';
-import { createRecordingTelemetry } from '../../../../test/support/audit/app.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { createRecordingTelemetry } from '@colonnade/test-support/audit/app';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { openPolicySource, type PolicySource } from './source.ts';
 
 const buildPolicyYaml = (level: string) =>

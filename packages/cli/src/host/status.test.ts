@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Inspector } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Session } from '../session.ts';
 import type { ServiceProbe } from './service-probe.ts';
 import { findHealthProblems } from './status.ts';

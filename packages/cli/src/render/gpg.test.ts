@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createGpgEncryptor } from './gpg.ts';
 
 const skip = skipWithoutPrograms('gpg', 'gpg-agent');

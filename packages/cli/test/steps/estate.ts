@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { CliStep } from '../../../../test/support/cli/harness.ts';
+import type { CliStep } from '@colonnade/test-support/cli/harness';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 /** A pipe can't answer prompts, so it needs --yes. */

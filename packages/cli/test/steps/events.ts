@@ -1,5 +1,5 @@
 import path from 'node:path';
-import type { CliStep, StepContext } from '../../../../test/support/cli/harness.ts';
+import type { CliStep, StepContext } from '@colonnade/test-support/cli/harness';
 
 const serviceArgs = (context: StepContext) => [context.uniqueName('billing')];
 const keyDir = (context: StepContext) => path.join(context.dir, context.uniqueName('billing'));

@@ -1,4 +1,4 @@
-import type { CliStep, StepContext } from '../../../../test/support/cli/harness.ts';
+import type { CliStep, StepContext } from '@colonnade/test-support/cli/harness';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);

@@ -1,4 +1,4 @@
-import type { CliStep } from '../../../../test/support/cli/harness.ts';
+import type { CliStep } from '@colonnade/test-support/cli/harness';
 
 export const HOOK_NAME = '20-say';
 const MINION_ARGS = ['--master', 'salt', '--minion', 'web-1'];

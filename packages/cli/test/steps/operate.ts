@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { VERSION } from '@colonnade/service-kit/version';
-import type { CliStep, StepContext } from '../../../../test/support/cli/harness.ts';
+import type { CliStep, StepContext } from '@colonnade/test-support/cli/harness';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);

@@ -1,4 +1,4 @@
-import type { CliStep, StepContext } from '../../../../test/support/cli/harness.ts';
+import type { CliStep, StepContext } from '@colonnade/test-support/cli/harness';
 
 const repositoryArgs = ({ dir }: StepContext) => ['--repository', dir];
 const getTechniqueId = ({ uniqueName }: StepContext) => `${uniqueName('motd')}/1.0`;

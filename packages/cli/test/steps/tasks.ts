@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { CliStep, StepContext } from '../../../../test/support/cli/harness.ts';
+import type { CliStep, StepContext } from '@colonnade/test-support/cli/harness';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);

@@ -1,4 +1,4 @@
-import type { CliStep } from '../../../../test/support/cli/harness.ts';
+import type { CliStep } from '@colonnade/test-support/cli/harness';
 
 /** Steps that query tls-rotator. They need one working IngressTLS and one paused one. */
 export const TLS_STEPS: readonly CliStep[] = [

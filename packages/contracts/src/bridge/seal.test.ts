@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { createBridgeKey, derivePublicBridgeKey } from './key.ts';
 import {
   BRIDGE_SUITE,

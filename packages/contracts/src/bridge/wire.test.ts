@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { fc } from '@colonnade/test-support/property';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { fc } from '../../../../test/support/property.ts';
 import { decode, encodeText } from '../bus/codec.ts';
 import { BRIDGE_EVENT, zBridgeReply, zBridgeRequest } from './bridge.ts';
 import { readBridgeReply, readBridgeRequest, writeBridgeRequest } from './wire.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { fc } from '@colonnade/test-support/property';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { fc } from '../../../../test/support/property.ts';
 import { decode, encode } from '../bus/codec.ts';
 import { kmsOpenForMerger } from './kms.ts';
 import { openForMergerWire as wire } from './open-wire.ts';

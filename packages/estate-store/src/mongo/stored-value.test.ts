@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { fc } from '@colonnade/test-support/property';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
-import { fc } from '../../../../test/support/property.ts';
 import { packStoredValue, readStoredValue } from './stored-value.ts';
 
 const roundTripBson = (document: object) =>

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { describe } from 'node:test';
-import type { CreateHarness } from '../../../../test/support/estate-store/harness.ts';
+import type { CreateHarness } from '@colonnade/test-support/estate-store/harness';
 
-export type { CreateHarness, EstateHarness } from '../../../../test/support/estate-store/harness.ts';
+export type { CreateHarness, EstateHarness } from '@colonnade/test-support/estate-store/harness';
 
 const fileNames = readdirSync(import.meta.dirname).filter((name) => name !== 'adapter-suite.ts');
 const modules: Record<string, (createHarness: CreateHarness) => void>[] = await Promise.all(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const readBranchIds = async (store: EstateStore, id: string) =>
   (await store.getBranch(id)).map((row) => row.id);

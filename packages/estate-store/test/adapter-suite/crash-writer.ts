@@ -1,5 +1,5 @@
 import type { EstateStore } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 /** Each lane is a concurrent write loop with its own pillars, so that batches share commits. */
 export const LANES = [0, 1, 2] as const;

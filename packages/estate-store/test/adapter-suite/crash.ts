@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import type { Clock, EstateReader, EstateStore } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { toPlain } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 import { getLeftCounter, getRightCounter, LANES, prepareLanes, stepEnv, stepPid } from './crash-writer.ts';
 
 const KILLS = 6;

@@ -5,8 +5,8 @@ import {
   FULL_RECORDS,
   readFullRecords,
   writeFullRecords,
-} from '../../../../test/support/estate-store/full-records.ts';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+} from '@colonnade/test-support/estate-store/full-records';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 export function testFields(create: h.CreateHarness): void {
   test('keeps every field of every record, even when another part of it is rewritten', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minionTarget, rootTarget } from '@colonnade/contracts';
 import type { ApiTokenRecord, MinionFilter, Mutation } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 export function testFleet(create: h.CreateHarness): void {
   test('a batch can require an existing, unexpired admin token', async () => {

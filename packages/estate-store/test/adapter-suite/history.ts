@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minionTarget, type ResolvedTarget, rootTarget } from '@colonnade/contracts';
 import type { EstateStore, Mutation, PillarVersion } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import type { Value } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const move = (
   pid: string,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, EstateView, ImportChange, ViewRows } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const SCHEMA = parseValue('{"$ref":"#/$defs/a","$defs":{"a":{"minimum":1.0,"maximum":9223372036854775807}}}');
 const TYPES = parseValue(

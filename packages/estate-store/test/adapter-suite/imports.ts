@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, EstateView, ImportChange, ViewRows } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 const asChanges = (...changes: readonly unknown[]) => changes as ImportChange[];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const FACTS = parseValue('{"$os":"Debian","cpus":2,"load":1.0,"ips":["192.0.2.1"]}');
 const FULL_PAGE = { after: undefined, limit: 500 };

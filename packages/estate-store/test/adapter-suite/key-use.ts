@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, RewrapProgress, SealedRow } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain, type Value } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 /** A fake encrypted value that is realistic enough for the store. */
 export const fakeSealedValue = (kid: string, wrap: string): Value =>

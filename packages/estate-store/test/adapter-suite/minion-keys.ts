@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyPage } from '@colonnade/contracts';
 import { type EstateStore, parseMasterHosts } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 /** The last two IDs sort differently by bytes than by UTF-16 code units. */
 const IDS = ['a', 'b', 'ｚ', '😀'];

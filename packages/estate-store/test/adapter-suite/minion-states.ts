@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const NOW_MS = h.NOW_MS;
 const WEB = { master: 'm1', id: 'web' };

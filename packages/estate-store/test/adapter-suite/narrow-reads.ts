@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const FLEET = [
   h.putMaster('m1'),

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const LEASE_NAME = 'relay';
 const TTL_MS = 60_000;

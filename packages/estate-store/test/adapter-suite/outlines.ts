@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain, type Value } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const SEALED = fromPlain({ $enc: 'sealed' });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, Mutation, Page } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 /** Reads all pages, with a write between each page and the next. */
 async function readPages<T>(

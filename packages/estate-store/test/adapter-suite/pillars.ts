@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 export function testPillars(create: h.CreateHarness): void {
   test('a pillar is created, updated and deleted, and each step is a version', async () => {

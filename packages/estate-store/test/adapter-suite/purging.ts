@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const SEALED = fromPlain({ $enc: 'sealed' });
 const EXPOSED = 'a-password-in-the-clear';

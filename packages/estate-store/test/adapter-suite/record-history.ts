@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, RecordsWithHistory } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 /** Summarizes each state as its first tick, its end and one field. */
 async function summarizeStates<T extends keyof RecordsWithHistory>(

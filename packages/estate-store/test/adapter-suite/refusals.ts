@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import type { Value } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 /** Every kind of refusal. Each is sent after a mutation that would succeed on its own. */
 const REFUSALS: readonly (readonly [ErrorCode, string, Mutation])[] = [

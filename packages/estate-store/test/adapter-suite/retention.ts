@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const DAY_MS = 86_400_000;
 const dayToMs = (day: number) => h.NOW_MS + day * DAY_MS;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { collectionEnv, formatSchemaId } from '@colonnade/contracts';
 import type { Mutation, ProtectionClearance, RepositoryDraft } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
 const switchReviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });

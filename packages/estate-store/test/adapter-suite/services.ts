@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const TYPES = parseValue('[{"type":"order.placed","schema":{"$ref":"#/$defs/a","maximum":1.0}}]');
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ChangeKey, Clock, EstateStore, Mutation } from '@colonnade/estate-store';
-import * as h from '../../../../test/support/estate-store/harness.ts';
+import * as h from '@colonnade/test-support/estate-store/harness';
 
 const minionTarget = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
 

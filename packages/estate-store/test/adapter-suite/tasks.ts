@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 const SCHEMA = parseValue('{"$schema":"x","$ref":"#/$defs/a","$defs":{"a":{"minimum":1.0,"maximum":2}}}');
 const FULL_PAGE = { after: undefined, limit: 500 };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
-import * as h from '../../../../test/support/estate-store/harness.ts';
 
 /** Written as JSON text, so that the number types are visible. */
 const TEXTS = [

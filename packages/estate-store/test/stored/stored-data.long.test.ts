@@ -5,10 +5,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { openMongoStore, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
+import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
+import { tempDir } from '@colonnade/test-support/temp';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
-import { skipWithoutMongo, startTestMongo } from '../../../../test/support/mongo.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dumpEstate, seedEstate } from './seed-estate.ts';
 

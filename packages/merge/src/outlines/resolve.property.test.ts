@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MERGE_STRATEGIES, type MergeStrategy } from '@colonnade/contracts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { stringifyCanonical, type Value } from '@colonnade/value';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
 import { deliver, FIELD_IDS, type LayersByName, type TestLayer } from '../../test/outlines.ts';
 
 /** An independent resolver that follows the manual's rules literally, with no size limits, caching or shared code. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRule } from '@colonnade/contracts';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { matchesRule, type RuleCandidate } from './evaluate.ts';
 import { createRuleMatcher } from './matcher.ts';
 

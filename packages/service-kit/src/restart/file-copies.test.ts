@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { trackFileCopies } from './file-copies.ts';
 
 function writeAndTrack(file: string, content: string) {

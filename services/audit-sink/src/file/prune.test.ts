@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { test } from 'node:test';
 import { getLogFileNames } from '@colonnade/audit-log';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { pruneRotated } from './prune.ts';
 
 test('removes a log only after the directory entry of its compressed copy is on disk', async (t) => {

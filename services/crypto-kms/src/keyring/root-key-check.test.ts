@@ -5,7 +5,7 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createFolderState, type KmsState } from '@colonnade/keyring';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { readKmsConfig } from '../config.ts';
 import { loadRootKeys } from './configured-keys.ts';
 import { openRootKeyCheck } from './root-key-check.ts';

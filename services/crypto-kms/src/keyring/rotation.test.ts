@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { tempDir } from '../../../../test/support/temp.ts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { type KeyActionRecorder, maintainKey } from './rotation.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { openKeyring, toRootKey } from '@colonnade/keyring';
 import { trackFileCopies } from '@colonnade/service-kit/restart';
+import { tempDir } from '@colonnade/test-support/temp';
 import { z } from 'zod';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { listKeyFiles, watchStateFolder } from './needed-files.ts';
 
 const makeRoot = () => toRootKey(createSecretKey(randomBytes(32)));

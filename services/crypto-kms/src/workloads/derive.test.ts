@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createSecretKey, hkdfSync, randomBytes, sign, verify } from 'node:crypto';
 import { test } from 'node:test';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { deriveEd25519, deriveP256, toScalar } from './signing-keys.ts';
 
 const SEED = createSecretKey(Buffer.from('07'.padStart(64, '0'), 'hex'));

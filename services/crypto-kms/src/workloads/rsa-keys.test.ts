@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { chmod, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { writeRsaKey } from '../../../../test/support/rsa-key.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { writeRsaKey } from '@colonnade/test-support/rsa-key';
+import { tempDir } from '@colonnade/test-support/temp';
 import { loadRsaKey } from './rsa-keys.ts';
 
 test('rejects a short key, a key that others can read, and a file with no key', async () => {

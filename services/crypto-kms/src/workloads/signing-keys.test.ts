@@ -3,9 +3,9 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { IDENTITY_KEY, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
 import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeJwt, decodeProtectedHeader, SignJWT } from 'jose';
-import { tempDir } from '../../../../test/support/temp.ts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
 import { createSigningKeys } from './signing-keys.ts';
 import { createWorkloadTokens } from './tokens.ts';
 

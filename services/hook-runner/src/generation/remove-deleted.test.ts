@@ -3,7 +3,7 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { AffectedTarget } from '@colonnade/contracts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createTelemetry } from '../telemetry.ts';
 import { acceptHook } from './assigned-hook.ts';
 import type { RunnerMessage } from './messages.ts';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { deserialize } from 'node:v8';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { viewRuns } from '../views/history.ts';
 import type { HistoryRow } from './history-rows.ts';
 import { openRunStore } from './run-store.ts';

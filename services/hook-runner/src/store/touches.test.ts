@@ -3,7 +3,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import type { AffectedTarget } from '@colonnade/contracts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { openRunStore } from './run-store.ts';
 
 const minion = (id: string): AffectedTarget => ({ kind: 'minion', master: 'east', id });

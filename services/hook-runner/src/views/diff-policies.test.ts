@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { getPolicyFolders, swapFolders, writeNextPolicy } from '../generation/policy-folders.ts';
 import { diffPolicies } from './diff-policies.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { encode, hooksHistory, LIMITS, zGenerationDetail } from '@colonnade/contracts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { GenerationRecord } from '../store/generation-store.ts';
 import { openRunStore, type RunRecord } from '../store/run-store.ts';
 import { viewGenerationDetail, viewRuns } from './history.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { getPolicyFolders, swapFolders, writeNextPolicy } from '../generation/policy-folders.ts';
 import { readBetweenSwaps } from './read-between-swaps.ts';
 

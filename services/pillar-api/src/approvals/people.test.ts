@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiTokenRecord, ProtectionRecord } from '@colonnade/estate-store';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import type { Principal } from '../auth/authenticate.ts';
 import { buildCreatorChain, getTokenHolder } from '../auth/person.ts';
 import { isApprover } from './people.ts';

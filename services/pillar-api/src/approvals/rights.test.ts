@@ -9,7 +9,7 @@ import {
   type ProposalRecord,
   type ProtectionRecord,
 } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Principal } from '../auth/authenticate.ts';
 import type { RecordChange } from '../estate/pipeline-types.ts';
 import { prepareApply } from './apply.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { startOidcIssuer } from '../../../../test/support/oidc/issuer.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { tempDir } from '@colonnade/test-support/temp';
 import { loadOidcVerifier } from './oidc.ts';
 
 test("a workload's token of type JWT never passes for a user's, even if its issuer and audience are trusted", async () => {

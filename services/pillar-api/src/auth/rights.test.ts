@@ -8,7 +8,7 @@ import {
   TGT_TYPES,
 } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { computeRights } from './authenticate.ts';
 import { createPermissionFilter, requirePermissionOn } from './rights.ts';
 

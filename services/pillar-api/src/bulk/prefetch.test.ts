@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minionTarget, type ResolvedTarget, rootTarget, zBulkRecord } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createImportLookup } from './planned-record.ts';
 import { prefetchRecords } from './prefetch.ts';
 

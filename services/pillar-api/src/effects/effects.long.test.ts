@@ -20,11 +20,11 @@ import {
   resolveScopes,
   toLayeredKeys,
 } from '@colonnade/merge';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
 import type { Estate } from '../estate/estate.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { computePlanDigest } from '../git/report.ts';

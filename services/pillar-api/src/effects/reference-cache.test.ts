@@ -3,7 +3,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createReferenceCache } from './reference-cache.ts';
 
 test('a caller sees its own write, even if an earlier read is still under way', async () => {

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ColonnadeError, joinOutline, startCall, taskEnv } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { findMinionExposure } from './minion-exposure.ts';
 
 const WHOLE_SECRET = { $enc: { kid: 'k', ct_b64: 'x' } };

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createMovedFieldFinder } from './moved-fields.ts';
 import { traceReveals } from './proposal-exposure.ts';
 import type { ExposureFinding } from './secrets.ts';

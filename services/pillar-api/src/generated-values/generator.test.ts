@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
 import type { JobRound } from '@colonnade/service-kit/jobs';
-import { mockClocks } from '../../../../test/support/mock-clocks.ts';
+import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import {
   buildPasswordRecipe,
   createPillar,

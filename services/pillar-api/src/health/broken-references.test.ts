@@ -8,7 +8,7 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 

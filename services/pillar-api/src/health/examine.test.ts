@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError, hooksGenerations, hooksHistory, startCall, type Vitals } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { createMetrics } from '@colonnade/service-kit';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Principal } from '../auth/authenticate.ts';
 import { createHealthTelemetry } from '../health-telemetry.ts';
 import { createHealthExaminer } from './examine.ts';

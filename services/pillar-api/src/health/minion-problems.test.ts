@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { runHealthChecks } from '@colonnade/bus/health-checks';
 import type { MinionFailureKind, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createMasterSizeCounter } from '../minions/counts.ts';
 import type { EvidenceGap } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { checkFlowStates } from '@colonnade/bus/check-flows';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
 import { watchWrites } from './store-writes.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
+import { fc } from '@colonnade/test-support/property';
 import { parseValue, type Value, valuesIdentical } from '@colonnade/value';
-import { arbitraryValue } from '../../../../test/support/arbitrary-value.ts';
-import { fc } from '../../../../test/support/property.ts';
 import { diffValues } from './diff.ts';
 
 const diff = (before: string, after: string) => diffValues(parseValue(before), parseValue(after));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { decodeCursor, encodeCursor, parsePageOptions, slicePage } from './pagination.ts';
 
 test('a cursor survives a round trip', () => {

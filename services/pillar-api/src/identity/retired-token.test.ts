@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { type Authenticator, authenticate } from '../auth/authenticate.ts';
 import { registerFirstAdmin } from './bootstrap-token.ts';
 import { retireBootstrapTokens } from './retired-token.ts';

@@ -8,8 +8,8 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { createMinionCounter, measurePillarImpact } from './counts.ts';
 
 const WEB = collectionTarget('web', 'ann');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS, schemaRef } from '@colonnade/contracts';
-import { createSchemaChecker } from '../../../../test/support/api-documents.ts';
+import { createSchemaChecker } from '@colonnade/test-support/api-documents';
 import { buildOpenApi } from './build.ts';
 import { type ApiDocument, findSchema } from './find-schema.ts';
 

@@ -8,8 +8,8 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import { type EstateStore, HeldError, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { tempDir } from '../../../../test/support/temp.ts';
 import { computeRights } from '../auth/authenticate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { fc } from '@colonnade/test-support/property';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { fc } from '../../../../test/support/property.ts';
 import { declaresPropertyInAnyBranch } from './match-defaults.ts';
 import { indexSchema } from './schema-index.ts';
 import { compileSchema, type SchemaValidator } from './validator.ts';

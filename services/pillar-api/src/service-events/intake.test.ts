@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createEventIntake } from './intake.ts';
 
 /** An intake whose storage the test controls. */

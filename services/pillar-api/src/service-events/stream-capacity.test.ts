@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceEventSubject, startCall } from '@colonnade/contracts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createStreamCapacity, type StreamCapacityDeps } from './stream-capacity.ts';
 import { estimateEventBytes } from './usage.ts';
 

@@ -4,7 +4,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Stack } from '@colonnade/embedded';
-import { createExchangeTestClient } from '../../../../test/support/exchange-client.ts';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
 
 /** Sets up a developer's folder, and the service `shop`, which subscribes to its own events. */
 export async function setUpClientProject(stack: Stack) {

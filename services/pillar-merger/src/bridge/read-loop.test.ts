@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BRIDGE_FIELD, bridgeRequestKey } from '@colonnade/contracts';
-import { waitFor } from '../../../../test/support/wait-for.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { createInFlightEntries } from './in-flight.ts';
 import { startReadLoop } from './read-loop.ts';
 

@@ -8,8 +8,8 @@ import {
   sealRequest,
   setUpSender,
 } from '@colonnade/contracts/bridge-seal';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
 import { createByteBudget } from '../byte-budget.ts';
 import { handleEntry, MAX_DELIVERIES } from './handle-entry.ts';
 import { createSealOpener } from './seals.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { createTestCa } from '../../../../test/support/pki.ts';
-import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
-import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
 import { checkSource, sha256Hex } from '../rules/certificates.ts';
 import type { NodeJournal } from '../rules/node-facts.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mockClocks } from '../../../../test/support/mock-clocks.ts';
+import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import { buildDoneResult, type RolloutJob } from './plan-node.ts';
 import { createSettledGuard } from './settled.ts';
 

@@ -7,8 +7,8 @@ import {
   type IssuedCertificate,
   runTool,
   type TestCa,
-} from '../../../../test/support/pki.ts';
-import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
+} from '@colonnade/test-support/pki';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { hasAllCertificates, joinBundles } from './ca-bundles.ts';
 import { checkSource, type SourceMaterial } from './certificates.ts';
 

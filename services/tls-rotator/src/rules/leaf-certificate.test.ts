@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createTestCa } from '../../../../test/support/pki.ts';
-import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import {
   coversHost,
   findReplacementRisk,

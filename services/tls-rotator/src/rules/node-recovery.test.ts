@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getCaseCount } from '../../../../test/support/generated-cases.ts';
-import { fc } from '../../../../test/support/property.ts';
-import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '../../../../test/support/tls-rotator/model-node.ts';
+import { getCaseCount } from '@colonnade/test-support/generated-cases';
+import { fc } from '@colonnade/test-support/property';
+import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '@colonnade/test-support/tls-rotator/model-node';
 import { addStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
 import type { NodeJournal } from './node-facts.ts';
 import { chooseNextAction, type NodePlan } from './node-state-machine.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fc } from '../../../../test/support/property.ts';
+import { fc } from '@colonnade/test-support/property';
 import { NO_FILE, type NodeFacts, type NodeJournal, parseJournal } from './node-facts.ts';
 import { chooseNextAction, hasUnfinishedWork, type NodeAction, type NodePlan } from './node-state-machine.ts';
 

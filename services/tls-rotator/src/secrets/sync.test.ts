@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createTestCa } from '../../../../test/support/pki.ts';
-import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
-import { tempDir } from '../../../../test/support/temp.ts';
+import { createTestCa } from '@colonnade/test-support/pki';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { KubeClient, KubeSecret } from '../kube/client.ts';
 import { createSecretSync, type SyncJob, type SyncTelemetry } from './sync.ts';
 import { type TargetView, toTargetView } from './write-target.ts';

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { runTool } from '../../../../test/support/pki.ts';
-import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
+import { runTool } from '@colonnade/test-support/pki';
+import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import {
   checkHostKey,
   listPinnedKeyTypes,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, hooksGenerate, hooksProgress } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createStateEvidence } from './evidence.ts';
 import { recordMinionEvidence } from './record.ts';
 

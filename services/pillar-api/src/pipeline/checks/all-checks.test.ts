@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
 import { ColonnadeError, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { importEstate } from '../../bulk/import.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';

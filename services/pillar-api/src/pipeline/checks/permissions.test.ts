@@ -10,7 +10,7 @@ import {
   taskTemplateTarget,
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
 import { createNamedActor, type EntryPoint } from '../../estate/pipeline-types.ts';

@@ -10,8 +10,8 @@ import {
 } from '@colonnade/estate-store';
 import { waitForAbort } from '@colonnade/service-kit';
 import { holdLease, type LeaseStore } from '@colonnade/service-kit/jobs';
+import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { tempDir } from '../../../../../test/support/temp.ts';
 import { rewrapAll } from './run.ts';
 
 const TTL_MS = 60_000;

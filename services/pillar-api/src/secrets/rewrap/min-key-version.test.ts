@@ -3,7 +3,7 @@ import path from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '../../../../../test/support/temp.ts';
+import { tempDir } from '@colonnade/test-support/temp';
 import type { KmsKey } from './key-versions.ts';
 import { setMinKeyVersion } from './min-key-version.ts';
 
