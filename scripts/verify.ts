@@ -42,7 +42,7 @@ const checks: Check[] = [
     name: 'a README for every package and service',
     run: async () => checkReadmes(await listTrackedFiles(root)),
   },
-  { name: 'no import points upwards', run: async () => checkImports(root, await listTrackedFiles(root)) },
+  { name: 'no import crosses a boundary', run: async () => checkImports(root, await listTrackedFiles(root)) },
   { name: 'no import cycles', run: async () => checkCycles(root, await listTrackedFiles(root)) },
   {
     name: 'the lists of operations, routes and commands',

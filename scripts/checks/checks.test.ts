@@ -122,6 +122,39 @@ describe('checkImports', () => {
     ]);
   });
 
+  it("finds imports of another workspace's tests, and of test support from the product", async () => {
+    const support = '@colonnade/test-support';
+    const importAll = (...names: string[]) => names.map((name) => `import '${name}';`).join('\n');
+    const files = {
+      ...readme,
+      'packages/p/src/name.ts': importAll(`${support}/temp`),
+      'packages/p/src/path.ts': importAll('../../../test/support/temp.ts', '../test/own.ts'),
+      'packages/p/src/fine.test.ts': importAll(`${support}/temp`, '../test/own.ts'),
+      'packages/p/test/own.ts': importAll('../../q/src/q.test.ts', '../../../test/e2e/a.ts'),
+      'packages/p/package.json': JSON.stringify({ dependencies: { [support]: 'workspace:*' } }),
+      'test/e2e/a.ts': importAll('../../packages/p/test/own.ts', '../support/temp.ts', '../faults/b.ts'),
+      'test/support/temp.ts': importAll('../e2e/a.ts', './lock.ts', '../../packages/p/src/name.ts'),
+      'scripts/tool.ts': importAll(
+        '../test/runner/options.ts',
+        '../test/support/temp.ts',
+        '../test/e2e/a.ts',
+      ),
+    };
+    const advice = `Share helpers through ${support}.`;
+    assert.deepEqual(await withFiles(files, checkImports), [
+      `packages/p/package.json: ${support} belongs in devDependencies`,
+      `packages/p/src/name.ts: product code imports ${support}/temp`,
+      'packages/p/src/path.ts: product code imports ../../../test/support/temp.ts',
+      'packages/p/src/path.ts: product code imports ../test/own.ts',
+      `packages/p/test/own.ts: imports packages/q/src/q.test.ts by path. ${advice}`,
+      `packages/p/test/own.ts: imports test/e2e/a.ts by path. ${advice}`,
+      `test/e2e/a.ts: imports packages/p/test/own.ts by path. ${advice}`,
+      `test/e2e/a.ts: imports test/support/temp.ts by path. ${advice}`,
+      `test/support/temp.ts: imports test/e2e/a.ts by path. ${advice}`,
+      `scripts/tool.ts: imports test/e2e/a.ts by path. ${advice}`,
+    ]);
+  });
+
   it('finds a service that is imported by name or path, or listed as a dependency', async () => {
     const files = {
       ...readme,

@@ -4,10 +4,16 @@ import path from 'node:path';
 const API = 'services/pillar-api';
 const SOURCE = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
 const IMPORT = /(?:\bfrom |\bimport\(?\s*)'([^'\n]+)'/gu;
+const SUPPORT = '@colonnade/test-support';
+const TEST_CODE = /^(?:(?:packages|services|infra)\/[^/]+\/)?test\/|\.test\.ts$/u;
+/** npm reads the root's manifest and rejects workspace dependencies, so the root imports these by path. */
+const TOOLING = /^test\/(?:runner|support)\//u;
+/** Some tests hold sample code in double quotes. */
+const SAMPLE_CODE = /"[^"\n]*"/gu;
 
 /**
  * Finds imports that point upward: into a service from outside it, or to a pillar-api folder that isn't in a lower row
- * of its README's table.
+ * of its README's table. Also finds imports of test code from the product or from another workspace.
  */
 export async function checkImports(root: string, files: readonly string[]): Promise<string[]> {
   const read = (file: string) => readFile(path.join(root, file), 'utf8');
@@ -31,12 +37,30 @@ export async function checkImports(root: string, files: readonly string[]): Prom
     /^(?:packages|services)\/[^/]+\/package\.json$/u.test(candidate),
   )) {
     const { dependencies, devDependencies } = JSON.parse(await read(file));
+    if (dependencies?.[SUPPORT]) problems.add(`${file}: ${SUPPORT} belongs in devDependencies`);
     for (const name of Object.keys({ ...dependencies, ...devDependencies })) {
       const owner = getWorkspace(resolveImport(name, file));
       if (services.has(owner)) problems.add(`${file}: depends on ${owner}`);
     }
   }
+  for (const file of files.filter((candidate) => /\.(?:tsx?|m[jt]s)$/u.test(candidate))) {
+    for (const [, name = ''] of (await read(file)).replace(SAMPLE_CODE, '').matchAll(IMPORT)) {
+      const problem = checkTestImport(name, file);
+      if (problem !== undefined) problems.add(`${file}: ${problem}`);
+    }
+  }
   return [...problems];
+}
+
+function checkTestImport(name: string, importer: string): string | undefined {
+  const target = resolveImport(name, importer);
+  const isTestPath = name.startsWith('.') && TEST_CODE.test(target);
+  if (SOURCE.test(importer) && (isTestPath || name.startsWith(SUPPORT)))
+    return `product code imports ${name}`;
+  const workspace = getWorkspace(importer);
+  if (!isTestPath || workspace === getWorkspace(target)) return undefined;
+  if (workspace === '.' && TOOLING.test(target)) return undefined;
+  return `imports ${target} by path. Share helpers through ${SUPPORT}.`;
 }
 
 /** Maps each folder or file in the table's first column to its row number. */
@@ -53,9 +77,9 @@ function resolveImport(name: string, importer: string): string {
     : name.replace(/^@colonnade\//u, 'services/');
 }
 
-/** Returns a file's workspace, such as `services/pillar-api`. */
+/** Returns a file's workspace, such as `services/pillar-api`, or `.` for the root. */
 function getWorkspace(file: string): string {
-  return file.split('/', 2).join('/');
+  return /^(?:packages|services)\/[^/]+|^test(?:\/support)?(?=\/)/u.exec(file)?.[0] ?? '.';
 }
 
 /**
