@@ -21,6 +21,7 @@ Examples:
   npm run test:soak -- --budget 60 --resume   the next hour
   npm run test:long -- --shard 2/4 --record   the second of four parts
 
+Inside a workspace, npm test runs only the tests in that folder, and PATH starts there.
 The last line is "N passed, N failed".
 COLONNADE_REQUIRE_ALL=1 counts a skipped test as failed. COLONNADE_TEST_SEED=N repeats the cases of a run.
 `;

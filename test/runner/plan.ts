@@ -1,4 +1,5 @@
 // Decides which of the selected files a run takes on, and how long each of them should take.
+import process from 'node:process';
 import { digestChanges, readCommittedResults, readVersion } from './checkout.ts';
 import { groupFiles } from './groups.ts';
 import { createModuleGraph } from './module-graph.ts';
@@ -29,7 +30,7 @@ const TYPICAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60
 /** @throws Error when a path matches no test, or the results file is damaged */
 export async function planRun(root: string, options: RunOptions): Promise<RunPlan> {
   const { suite, shard, resume, missing } = options;
-  const selected = await selectFiles(root, options);
+  const selected = await selectFiles(root, options, process.cwd());
   const results = await readResults(root);
   const findResult = (file: string) => results.get(getResultKey(file, suite));
   const modules = createModuleGraph(root);

@@ -7,6 +7,9 @@ import { SOAK_SWITCH } from './fixture-tree.ts';
 import { parseRunOptions } from './options.ts';
 import { selectFiles } from './select-files.ts';
 
+/** Kept out of the sample import, so that the soak run doesn't select this file. */
+const SUPPORT = '@colonnade/test-support';
+
 describe('selectFiles', () => {
   let dir: Awaited<ReturnType<typeof tempDir>>;
   before(async () => {
@@ -14,7 +17,7 @@ describe('selectFiles', () => {
     const files = {
       'test/support/generated-cases.ts': SOAK_SWITCH,
       'test/support/replica-set.ts': "import './generated-cases.ts';",
-      'test/steps.ts': "import './support/generated-cases.ts';",
+      'test/steps.ts': `import '${SUPPORT}/generated-cases';`,
       'test/quick.test.ts': "import { steps } from './steps.ts';",
       'scripts/varied.long.test.ts': "import '../test/support/generated-cases.ts';",
       'services/a/b.test.ts': "import '../../test/support/replica-set.ts';",
@@ -38,6 +41,17 @@ describe('selectFiles', () => {
     assert.deepEqual(await select('services/a/b.long.test.ts'), ['services/a/b.long.test.ts']);
     assert.deepEqual(await select('services'), ['services/a/b.long.test.ts', 'services/a/b.test.ts']);
     assert.deepEqual(await select('--long', 'services'), ['services/a/b.long.test.ts']);
+  });
+
+  it('stays inside the working directory, and resolves paths from there', async () => {
+    const selectIn = (folder: string, ...args: string[]) =>
+      selectFiles(dir.path, parseRunOptions(args), path.join(dir.path, folder));
+    assert.deepEqual(await selectIn('services/a'), ['services/a/b.test.ts']);
+    assert.deepEqual(await selectIn('services/a', '--long'), ['services/a/b.long.test.ts']);
+    assert.deepEqual(await selectIn('services/a', './b.soak.test.ts'), ['services/a/b.soak.test.ts']);
+    assert.deepEqual(await selectIn('services/a', '*.long.test.ts'), ['services/a/b.long.test.ts']);
+    await assert.rejects(selectIn('services/a', 'quick'), /no test file matches/u);
+    assert.deepEqual(await selectIn('../elsewhere', 'test'), ['test/quick.test.ts']);
   });
 
   it('selects soak tests, and tests that import generated cases or variations, for the soak run', async () => {

@@ -34,12 +34,15 @@ function hasSoakWrapper(modules: ModuleGraph, file: string): boolean {
  * Returns the test files to run, relative to the checkout. With paths, the everyday suite also includes the long tests
  * under them, and any soak test named in full.
  * @param options.paths files, folders, partial paths or globs
+ * @param cwd a folder of the checkout, such as a workspace, limits the run to its tests, and paths start there
  * @throws Error when a path matches no test
  */
 export async function selectFiles(
   root: string,
   { paths, suite }: Pick<RunOptions, 'paths' | 'suite'>,
+  cwd = root,
 ): Promise<string[]> {
+  const scope = cwd.startsWith(`${root}/`) ? `${path.relative(root, cwd)}/` : '';
   const allFiles = new Set<string>();
   for (const folder of TEST_FOLDERS) {
     const folderFiles = await Array.fromAsync(
@@ -47,7 +50,8 @@ export async function selectFiles(
     );
     for (const file of folderFiles.sort()) allFiles.add(file);
   }
-  const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
+  const isNamed = (file: string) =>
+    paths.some((name) => path.resolve(root, scope, name) === path.join(root, file));
   const modules = createModuleGraph(root);
   const suiteFilters = {
     everyday: (file: string) =>
@@ -57,11 +61,11 @@ export async function selectFiles(
       isSoakTestFile(file) ||
       (doesMoreInSoak(modules, file) && (isNamed(file) || !hasSoakWrapper(modules, file))),
   };
-  const candidates = [...allFiles].filter(suiteFilters[suite]);
+  const candidates = [...allFiles].filter((file) => file.startsWith(scope)).filter(suiteFilters[suite]);
   if (paths.length === 0) return candidates;
   const selected = new Set<string>();
   for (const name of paths) {
-    const matching = await matchFiles(root, candidates, name);
+    const matching = await matchFiles(root, scope, candidates, name);
     if (matching.length === 0)
       throw new Error(`no ${suite === 'everyday' ? 'test' : `${suite} test`} file matches "${name}"`);
     for (const file of matching) selected.add(file);
@@ -69,10 +73,15 @@ export async function selectFiles(
   return candidates.filter((file) => selected.has(file));
 }
 
-async function matchFiles(root: string, files: readonly string[], name: string): Promise<string[]> {
-  const relative = path.relative(root, path.resolve(root, name));
+async function matchFiles(
+  root: string,
+  scope: string,
+  files: readonly string[],
+  name: string,
+): Promise<string[]> {
+  const relative = path.relative(root, path.resolve(root, scope, name));
   const info = await stat(path.join(root, relative)).catch(() => undefined);
   if (info?.isFile()) return files.filter((file) => file === relative);
   if (info?.isDirectory()) return files.filter((file) => file.startsWith(relative ? `${relative}/` : ''));
-  return files.filter((file) => file.includes(name) || path.matchesGlob(file, name));
+  return files.filter((file) => file.includes(name) || path.matchesGlob(file, scope + name));
 }
