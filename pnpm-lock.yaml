@@ -921,9 +921,6 @@ importers:
       '@opentelemetry/sdk-node':
         specifier: 'catalog:'
         version: 0.302.0(@opentelemetry/api@1.10.0)
-      '@types/oidc-provider':
-        specifier: 9.13.1
-        version: 9.13.1
       ajv:
         specifier: 'catalog:'
         version: 8.20.0
@@ -939,9 +936,6 @@ importers:
       cloudevents:
         specifier: 10.0.0
         version: 10.0.0
-      fast-check:
-        specifier: 'catalog:'
-        version: 4.11.0
       ioredis:
         specifier: 'catalog:'
         version: 6.0.0
@@ -951,9 +945,6 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
-      oidc-provider:
-        specifier: 9.16.1
-        version: 9.16.1
       playwright-core:
         specifier: 1.66.1
         version: 1.66.1

@@ -17,12 +17,12 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { ensureVenv } from '@colonnade/test-support/python';
 import { seed } from '@colonnade/test-support/seed';
 import { parseValue, stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
-import { arbitraryValue } from '@colonnade/value/testing';
 
 const SCRIPT = fileURLToPath(new URL('enc.py', import.meta.url));
 const COUNT = getCaseCount(10_000);

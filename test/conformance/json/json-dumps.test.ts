@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { fc } from '@colonnade/test-support/property';
 import { seed } from '@colonnade/test-support/seed';
 import { parseValue, stringifyCanonical, toCanonicalBytes, valuesEqual } from '@colonnade/value';
-import { arbitraryValue } from '@colonnade/value/testing';
 
 const skip = skipWithoutPrograms('python3');
 

@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { text as collect } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { getCaseCount, isSoakTest } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { ensureVenv, readRequirements, skipWithoutSalt } from '@colonnade/test-support/python';
 import { seed } from '@colonnade/test-support/seed';
 import { stringifyCanonical, ValueError, valueFromSaltYaml, valueToYaml } from '@colonnade/value';
-import { arbitraryValue } from '@colonnade/value/testing';
 import { fuzzedDocument, mergeDocument, scalarDocument } from './generate.ts';
 
 const skip = await skipWithoutSalt();

@@ -1,4 +1,4 @@
-import { type EstateStore, type Mutation, type Records } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, Records } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 

@@ -18,9 +18,9 @@ import {
   zTokenCreated,
   zValue,
 } from '@colonnade/contracts';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { fc } from '@colonnade/test-support/property';
 import { fromPlain, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
-import { arbitraryValue } from '@colonnade/value/testing';
 import { z } from 'zod';
 import { maskBody } from './masked-bodies.ts';
 

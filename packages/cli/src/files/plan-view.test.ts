@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { isMapping, orderedEntries, toOrderedObject, type Value, valuesIdentical } from '@colonnade/value';
 import { buildChangeView, formatInlineChange } from '@colonnade/value/changes';
 import { valueToOutline } from '@colonnade/value/outline';
-import { arbitraryValue } from '@colonnade/value/testing';
 import { formatPillarDiff, type PillarDiff } from '../resources/history.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView, formatPlanText } from './plan-view.ts';

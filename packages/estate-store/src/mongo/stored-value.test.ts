@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { fc } from '@colonnade/test-support/property';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
-import { arbitraryValue } from '@colonnade/value/testing';
 import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
 import { packStoredValue, readStoredValue } from './stored-value.ts';
 
