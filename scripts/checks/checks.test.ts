@@ -131,7 +131,10 @@ describe('checkImports', () => {
       'packages/p/src/path.ts': importAll('../../../test/support/temp.ts', '../test/own.ts'),
       'packages/p/src/fine.test.ts': importAll(`${support}/temp`, '../test/own.ts'),
       'packages/p/test/own.ts': importAll('../../q/src/q.test.ts', '../../../test/e2e/a.ts'),
-      'packages/p/package.json': JSON.stringify({ dependencies: { [support]: 'workspace:*' } }),
+      'packages/p/package.json': JSON.stringify({
+        exports: { './testing': './test/own.ts' },
+        dependencies: { [support]: 'workspace:*' },
+      }),
       'test/e2e/a.ts': importAll('../../packages/p/test/own.ts', '../support/temp.ts', '../faults/b.ts'),
       'test/support/temp.ts': importAll('../e2e/a.ts', './lock.ts', '../../packages/p/src/name.ts'),
       'scripts/tool.ts': importAll(
@@ -143,6 +146,7 @@ describe('checkImports', () => {
     const advice = `Share helpers through ${support}.`;
     assert.deepEqual(await withFiles(files, checkImports), [
       `packages/p/package.json: ${support} belongs in devDependencies`,
+      'packages/p/package.json: exports test code',
       `packages/p/src/name.ts: product code imports ${support}/temp`,
       'packages/p/src/path.ts: product code imports ../../../test/support/temp.ts',
       'packages/p/src/path.ts: product code imports ../test/own.ts',

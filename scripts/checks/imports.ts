@@ -36,8 +36,9 @@ export async function checkImports(root: string, files: readonly string[]): Prom
   for (const file of files.filter((candidate) =>
     /^(?:packages|services)\/[^/]+\/package\.json$/u.test(candidate),
   )) {
-    const { dependencies, devDependencies } = JSON.parse(await read(file));
+    const { dependencies, devDependencies, exports = {} } = JSON.parse(await read(file));
     if (dependencies?.[SUPPORT]) problems.add(`${file}: ${SUPPORT} belongs in devDependencies`);
+    if (JSON.stringify(exports).includes('/test/')) problems.add(`${file}: exports test code`);
     for (const name of Object.keys({ ...dependencies, ...devDependencies })) {
       const owner = getWorkspace(resolveImport(name, file));
       if (services.has(owner)) problems.add(`${file}: depends on ${owner}`);
