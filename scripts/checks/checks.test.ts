@@ -84,6 +84,19 @@ describe('checkPackedLines', () => {
       ['a.test.ts:1', 'a.test.ts:4', 'a.test.ts:5'],
     );
   });
+
+  it('rejects spreading or destructuring an array literal, but not a list computed from one', async () => {
+    const check = (code: string) => withFiles({ 'a.ts': `\n  ${code}\n` }, checkPackedLines);
+    const spread = (list: string) => check(`run(first, ...${list});`);
+    const declare = (list: string) => check(`const [a, b] = ${list};`);
+    for (const list of ['[x, y]', '[x[0], []]', '[\n    x,\n    y,\n  ]']) {
+      assert.deepEqual(await spread(list), ['a.ts:2: write these items without a spread']);
+      assert.deepEqual(await declare(list), ['a.ts:2: declare these variables separately']);
+      assert.deepEqual(await spread(`${list}.map(parse)`), []);
+      assert.deepEqual(await declare(`${list}.sort()`), []);
+    }
+    assert.deepEqual(await declare('[...names]'), []);
+  });
 });
 
 describe('checkReadmes', () => {
