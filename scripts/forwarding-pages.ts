@@ -2,12 +2,12 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { buildForwardingPages, writeForwardingPages } from '../packages/deploy/src/moved-pages.ts';
+import { buildDocsForwardingPages, writeDocsForwardingPages } from '../packages/deploy/src/moved-pages.ts';
 
 const root = path.dirname(import.meta.dirname);
 
 function removeForwardingPages(): void {
-  for (const page of buildForwardingPages().keys()) {
+  for (const page of buildDocsForwardingPages().keys()) {
     const folder = path.join(root, path.dirname(page));
     rmSync(path.join(root, page), { force: true });
     if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
@@ -15,4 +15,4 @@ function removeForwardingPages(): void {
 }
 
 if (process.argv.includes('--clean')) removeForwardingPages();
-else writeForwardingPages(root);
+else writeDocsForwardingPages(root);

@@ -2,14 +2,14 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
-import { connectBus, type StreamChange, type StreamSettings } from '../packages/bus/src/index.ts';
+import { connectBus, type StreamConfigChange, type StreamSettings } from '../packages/bus/src/index.ts';
 import {
   buildMergerAclRules,
   ColonnadeError,
   getAllBusPermissions,
-  ROOT_KEY_RULE,
+  ROOT_KEY_RULE_NAME,
 } from '../packages/contracts/src/index.ts';
-import { createKeyProof, derivePublicKey, findIssuerProblem } from '../packages/identity/src/index.ts';
+import { createKeyProofToken, derivePublicKey, findIssuerProblem } from '../packages/identity/src/index.ts';
 import {
   filePath,
   oneOf,
@@ -161,7 +161,7 @@ function getSettingsFromOptions(): Record<string, string> {
 }
 
 /** Returns the options that must be added before these changes are allowed. */
-function findMissingOptions(changes: readonly StreamChange[]): readonly string[] {
+function findMissingOptions(changes: readonly StreamConfigChange[]): readonly string[] {
   const needed = new Set(changes.flatMap(({ removedBy }) => removedBy ?? []));
   return Object.entries(DESTRUCTIVE_SETTINGS)
     .filter(([setting, { option }]) => needed.has(setting as keyof StreamSettings) && !values[option])
@@ -218,7 +218,7 @@ async function printRootKeyProof(): Promise<void> {
       'bad_request',
       'specify the URL from SIGN_IN_FILE, for example: root-key-proof https://pillars.example',
     );
-  process.stdout.write(`${await createKeyProof(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
+  process.stdout.write(`${await createKeyProofToken(await readRootKey(), ROOT_KEY_RULE_NAME, url)}\n`);
 }
 
 async function tryIssuers(): Promise<void> {

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import manifest from '../../package.json' with { type: 'json' };
 import { hashFile } from '../../packages/deploy/src/hash-file.ts';
-import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
+import { packShippedPrograms } from '../../packages/deploy/src/shipped/build.ts';
 import {
   ARCHITECTURES,
   getNodePackage,
@@ -24,7 +24,7 @@ export async function writeRuntimes(sbomFile: string): Promise<string[]> {
     const name = getRuntimeArchiveName(manifest.version, arch);
     const archive = path.join(path.dirname(sbomFile), name);
     const pins = SHIPPED_PROGRAMS.map((program) => ({ name: program, arch }));
-    await packRuntime(archive, pins, console.error);
+    await packShippedPrograms(archive, pins, console.error);
     const hashes = [{ alg: 'SHA-256', content: await hashFile(archive) }];
     sbom.components.push({ type: 'file', 'bom-ref': name, name, hashes, components: pins.map(toComponent) });
   }

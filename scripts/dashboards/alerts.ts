@@ -1,4 +1,4 @@
-import { HEALTH_CHECKS, type HealthCheck } from '../../packages/contracts/src/health/checks.ts';
+import { HEALTH_CHECKS, type HealthCheckDefinition } from '../../packages/contracts/src/health/checks.ts';
 
 const GENERATED_MARKER =
   '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
@@ -6,13 +6,13 @@ const GENERATED_MARKER =
 /** Appends each health check's alert to the handwritten rules. */
 export function withHealthAlerts(rules: string): string {
   const [handwritten = ''] = rules.split(GENERATED_MARKER);
-  const added = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, check]) =>
+  const added = Object.entries<HealthCheckDefinition>(HEALTH_CHECKS).map(([name, check]) =>
     formatAlertRule(name, check),
   );
   return `${handwritten}${GENERATED_MARKER}  - name: colonnade-health\n    rules:\n${added.join('')}`;
 }
 
-function formatAlertRule(name: string, { alert, summary, rule }: HealthCheck): string {
+function formatAlertRule(name: string, { alert, summary, rule }: HealthCheckDefinition): string {
   const condition =
     rule?.expr ?? `max by (about) (colonnade_health_problem{check="${name}"})\n        for: 2m`;
   return `      - alert: ${alert}

@@ -1,5 +1,5 @@
 import {
-  AUDIT_ALERT,
+  AUDIT_ALERT_EVENT_TYPE,
   AUDIT_ANCHOR_STREAM,
   AUDIT_ANCHOR_SUBJECTS,
   AUDIT_DEAD_STREAM,
@@ -9,7 +9,7 @@ import {
 } from '../../packages/contracts/src/audit/audit.ts';
 import { CONSUMERS } from '../../packages/contracts/src/bus/consumers.ts';
 import { ENDPOINTS } from '../../packages/contracts/src/bus/permissions.ts';
-import { type AnyEventType, EVENT_DATA } from '../../packages/contracts/src/events/data.ts';
+import { type AnyEventType, EVENT_DATA_SCHEMAS } from '../../packages/contracts/src/events/data.ts';
 import {
   cloudEventType,
   ESTATE_EVENT_TYPES,
@@ -36,8 +36,8 @@ import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contrac
 import {
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
-  KMS_USED_PREFIX,
-  KMS_USED_STREAM,
+  KMS_USED_GRANTS_PREFIX,
+  KMS_USED_GRANTS_STREAM,
 } from '../../packages/contracts/src/kms/state.ts';
 import {
   TASK_STATES_STREAM,
@@ -56,7 +56,7 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
   [EVENTS_DEAD_STREAM, EVENTS_DEAD_SUBJECTS, 'rejected events from outside services, with the reason'],
   [AUDIT_DEAD_STREAM, AUDIT_DEAD_SUBJECTS, 'audit records that no backend accepts, with the reason'],
   [KMS_STATE_STREAM, KMS_SNAPSHOT_SUBJECT, 'with `KMS_STATE=stream`: the state of crypto-kms, encrypted'],
-  [KMS_USED_STREAM, `${KMS_USED_PREFIX}.*`, 'with `KMS_STATE=stream`: hashes of used grants'],
+  [KMS_USED_GRANTS_STREAM, `${KMS_USED_GRANTS_PREFIX}.*`, 'with `KMS_STATE=stream`: hashes of used grants'],
   [AUDIT_ANCHOR_STREAM, AUDIT_ANCHOR_SUBJECTS, "heads of the audit log's hash chain"],
   [
     SHARED_FILES_STREAM,
@@ -77,7 +77,7 @@ export function renderBusPage(): string {
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
-    [AUDIT_ALERT, 'audit-sink'] as const,
+    [AUDIT_ALERT_EVENT_TYPE, 'audit-sink'] as const,
   ].map(([type, publisher]) => [
     inlineCode(cloudEventType(type)),
     inlineCode(eventSubject(type)),
@@ -119,7 +119,7 @@ export function renderBusPage(): string {
 }
 
 function formatEventFields(type: AnyEventType): string {
-  return Object.entries(EVENT_DATA[type].shape)
+  return Object.entries(EVENT_DATA_SCHEMAS[type].shape)
     .map(([name, field]) => inlineCode(field.type === 'optional' ? `${name}?` : name))
     .join(', ');
 }

@@ -1,5 +1,8 @@
 import { CHANGE_CHECKS } from '../../services/pillar-api/src/pipeline/checks/all-checks.ts';
-import { ENTRY_POINTS, type EntryPointRules } from '../../services/pillar-api/src/pipeline/entry-points.ts';
+import {
+  ENTRY_POINT_RULES,
+  type EntryPointRules,
+} from '../../services/pillar-api/src/pipeline/entry-points.ts';
 import { renderPage, renderTable } from './markdown.ts';
 
 const VERDICT_LABELS = {
@@ -49,7 +52,7 @@ function describeOtherDifferences({ except = {}, saltNames, ...traits }: EntryPo
 }
 
 export function renderChecksPage(): string {
-  const rows = Object.entries(ENTRY_POINTS).map(([entryPoint, rules]) => [
+  const rows = Object.entries(ENTRY_POINT_RULES).map(([entryPoint, rules]) => [
     rules.changes,
     ...COLUMNS.map((name) => VERDICT_LABELS[rules.except?.[name] ?? 'refuse']),
     PROTECTION_NOTES[entryPoint] ?? (rules.isAutomatic ? 'no' : 'yes'),

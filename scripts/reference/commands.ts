@@ -1,7 +1,7 @@
 import type { ArgumentSpec, Command } from '../../packages/cli/src/command.ts';
 import { loadCommands } from '../../packages/cli/src/commands.ts';
 import { EXIT, EXIT_MEANING } from '../../packages/cli/src/errors.ts';
-import { ENVIRONMENT_VARIABLES } from '../../packages/cli/src/host/profiles.ts';
+import { ENVIRONMENT_VARIABLE_HELP } from '../../packages/cli/src/host/profiles.ts';
 import { HELP_SECTIONS } from '../../packages/cli/src/terminal/help-sections.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
@@ -12,7 +12,7 @@ export function renderCommandsPage(): string {
     String(EXIT[name as keyof typeof EXIT]),
     meaning,
   ]);
-  const variables = Object.entries(ENVIRONMENT_VARIABLES).map(([name, meaning]) => [
+  const variables = Object.entries(ENVIRONMENT_VARIABLE_HELP).map(([name, meaning]) => [
     inlineCode(name),
     meaning,
   ]);

@@ -2,7 +2,7 @@ import {
   EVIDENCE_SOURCES,
   formatQuantity,
   HEALTH_CHECKS,
-  type HealthCheck,
+  type HealthCheckDefinition,
 } from '../../packages/contracts/src/index.ts';
 import { ALL_CHECKS } from '../../services/pillar-api/src/health/all-checks.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
@@ -15,12 +15,14 @@ const TIME_UNITS = [
 ] as const;
 
 export function renderHealthPage(): string {
-  const rows = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, { alert, when, needs, limits }]) => [
-    inlineCode(name),
-    inlineCode(alert),
-    when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
-    needs.map((evidence) => EVIDENCE_SOURCES[evidence]).join(', '),
-  ]);
+  const rows = Object.entries<HealthCheckDefinition>(HEALTH_CHECKS).map(
+    ([name, { alert, when, needs, limits }]) => [
+      inlineCode(name),
+      inlineCode(alert),
+      when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
+      needs.map((evidence) => EVIDENCE_SOURCES[evidence]).join(', '),
+    ],
+  );
   const warnings = ALL_CHECKS.flatMap(({ name, warnsWhen }) =>
     warnsWhen ? [[inlineCode(name), warnsWhen]] : [],
   );

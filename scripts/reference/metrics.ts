@@ -1,5 +1,5 @@
 import { createAuditTelemetry } from '../../packages/audit/src/event/telemetry.ts';
-import { createFlows } from '../../packages/service-kit/src/flow.ts';
+import { createFlowHealthRegistry } from '../../packages/service-kit/src/flow.ts';
 import { createMetrics, type Logger, type Metrics } from '../../packages/service-kit/src/telemetry.ts';
 import { createTelemetry as auditSink } from '../../services/audit-sink/src/telemetry.ts';
 import { createTelemetry as cryptoKms } from '../../services/crypto-kms/src/telemetry.ts';
@@ -12,7 +12,10 @@ import { inlineCode, renderPage, renderTable } from './markdown.ts';
 type Register = (logger: Logger, metrics: Metrics) => unknown;
 
 const SOURCES: Readonly<Record<string, Register>> = {
-  'Every service': (logger, metrics) => [createFlows(metrics), createAuditTelemetry(logger, metrics)],
+  'Every service': (logger, metrics) => [
+    createFlowHealthRegistry(metrics),
+    createAuditTelemetry(logger, metrics),
+  ],
   'pillar-api': pillarApi,
   'pillar-merger': pillarMerger,
   'crypto-kms': cryptoKms,

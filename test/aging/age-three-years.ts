@@ -8,7 +8,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { type JsonRow, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
-import { listReadableLogParts } from '../../packages/audit-log/src/files.ts';
+import { listReadableLogSegments } from '../../packages/audit-log/src/files.ts';
 import { type AgingClients, runWorkload, setUpClients } from './clients.ts';
 import {
   type AgingInstallation,
@@ -65,7 +65,7 @@ async function assertBounded({ site, pid }: AgingClients): Promise<void> {
 
 async function assertAudited(site: AgingInstallation): Promise<void> {
   const { auditLog } = site.stack();
-  const [oldest] = await listReadableLogParts(auditLog);
+  const [oldest] = await listReadableLogSegments(auditLog);
   const [firstLine = ''] = (await readFile(oldest?.log ?? auditLog, 'utf8')).split('\n', 1);
   const days = (site.nowMs() - Date.parse(JSON.parse(firstLine).stageTimestamp)) / DAY_MS;
   assert.ok(days >= 366 && days < DAYS, `the audit log covers ${days} days`);

@@ -83,7 +83,7 @@ const AXE_SCRIPT = `axe.run({ preload: false, resultTypes: ['violations'] }).the
   .filter(({ impact }) => impact === 'serious' || impact === 'critical')
   .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
 export const OVERFLOW_SCRIPT = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
-  .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
+  .filter((element) => element.scrollWidth > element.clientWidth).map((element) => 'too wide: ' + element.tagName + '.' + element.className)`;
 
 /**
  * Reports horizontal scrolling on a desktop, a tablet and a phone, and serious axe violations in light mode. The soak run

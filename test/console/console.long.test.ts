@@ -4,7 +4,7 @@ import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { createConsoleLink } from '@colonnade/embedded';
+import { createConsoleSignInLink } from '@colonnade/embedded';
 import { getCliPath } from '@colonnade/test-support/bundles';
 import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
@@ -63,7 +63,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     write = createEstateWriter(world.api);
     pids = await fillShopEstate(world);
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
-    link = await createConsoleLink(world.stack, SHOP_SCREEN);
+    link = await createConsoleSignInLink(world.stack, SHOP_SCREEN);
     await tab.page.goto(link);
     await waitUntilLoaded(tab.page);
   });

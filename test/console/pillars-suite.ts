@@ -260,8 +260,8 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       const clippedTexts = await page.evaluate<
         string[]
       >(`[...document.querySelectorAll('.cols a, .key .value > span')]
-        .filter((one) => one.scrollWidth > one.clientWidth || one.scrollHeight > one.clientHeight)
-        .map((one) => one.textContent)`);
+        .filter((element) => element.scrollWidth > element.clientWidth || element.scrollHeight > element.clientHeight)
+        .map((element) => element.textContent)`);
       await page.setViewportSize(DESKTOP);
       assert.deepEqual(clippedTexts, []);
     });

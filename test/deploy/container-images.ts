@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
 import { tempDir } from '@colonnade/test-support/temp';
-import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
+import { packShippedPrograms } from '../../packages/deploy/src/shipped/build.ts';
 import {
   type Architecture,
   getProgramFolder,
@@ -103,7 +103,7 @@ export async function buildBaseImages(): Promise<string> {
   await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the base images ...');
     await using workDir = await tempDir('bases');
-    await packRuntime(path.join(workDir.path, 'runtime.tar.gz'), PINS, console.error);
+    await packShippedPrograms(path.join(workDir.path, 'runtime.tar.gz'), PINS, console.error);
     await runWithPodman(BUILD_BASES_SCRIPT, workDir.path, { ...sources, OUT: partialDir });
   });
   return dir;

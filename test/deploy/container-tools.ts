@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { getToolsCacheDir, installDebianPackages, installOnce } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, unpackDebianPackages } from '@colonnade/embedded/servers';
 
 const PACKAGES = ['debootstrap', 'podman', 'conmon', 'runc', 'docker.io', 'containerd', 'tini'];
 
@@ -21,7 +21,7 @@ export async function unpackContainerTools(): Promise<string> {
   const dir = path.join(getToolsCacheDir(process.env), `container-tools-debian-${process.arch}`);
   await installOnce(dir, async (partialDir) => {
     console.error(`colonnade: ${PACKAGES.join(', ')} from Debian ...`);
-    await installDebianPackages('podman', PACKAGES, partialDir, process.env);
+    await unpackDebianPackages('podman', PACKAGES, partialDir, process.env);
   });
   return dir;
 }

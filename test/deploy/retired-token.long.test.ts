@@ -12,7 +12,7 @@ import {
   type AuditEvent,
   BOOTSTRAP_SUB,
   decodeAuditMessage,
-  kmsDeleteReader,
+  kmsDeleteGrantKey,
   parseApiTokenId,
   startCall,
 } from '@colonnade/contracts';
@@ -128,8 +128,8 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       tokenId: String(parseApiTokenId(bootstrap)),
       sub: BOOTSTRAP_SUB,
     });
-    const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
-    return await (await bus.connectAs('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
+    const message = await grant(kmsDeleteGrantKey, { token_id: 'unknown0' });
+    return await (await bus.connectAs('pillar-api')).request(kmsDeleteGrantKey, message, startCall(15_000));
   }
 
   async function assertTokenRetired(): Promise<void> {

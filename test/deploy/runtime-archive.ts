@@ -1,7 +1,7 @@
 import path from 'node:path';
 import manifest from '../../package.json' with { type: 'json' };
 import { writeChecksums } from '../../packages/deploy/src/checksums.ts';
-import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
+import { packShippedPrograms } from '../../packages/deploy/src/shipped/build.ts';
 import {
   type Architecture,
   getRuntimeArchiveName,
@@ -16,7 +16,7 @@ import type { Operator } from './operator.ts';
 export async function stageRuntimeArchive({ resolvePath }: Operator): Promise<string> {
   const arch = process.arch as Architecture;
   const archive = resolvePath(getRuntimeArchiveName(manifest.version, arch));
-  await packRuntime(
+  await packShippedPrograms(
     archive,
     SHIPPED_PROGRAMS.map((name) => ({ name, arch })),
     () => {},

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
-import { BRIDGE_EVENT, bridgeReplyKey, writeBridgeRequest } from '@colonnade/contracts';
+import { bridgeReplyKey, encodeBridgeRequest, GET_PILLAR_EVENT } from '@colonnade/contracts';
 import type { MasterCredentials } from '@colonnade/embedded';
 import { getCliPath } from '@colonnade/test-support/bundles';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
@@ -36,8 +36,8 @@ after(async () => {
 /** Returns one key of the pillar, serialized as the Salt master receives it. */
 async function fetchValue(name: string, pillarenv = 'auto'): Promise<string> {
   const { master, token } = credentials;
-  const request = { v: 1, event: BRIDGE_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
-  const id = await world.bridge(credentials).sendRaw(writeBridgeRequest({ ...request, ttl_ms: 10_000 }));
+  const request = { v: 1, event: GET_PILLAR_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
+  const id = await world.bridge(credentials).sendRaw(encodeBridgeRequest({ ...request, ttl_ms: 10_000 }));
   const [, text = ''] = (await redis.blpop(bridgeReplyKey(master, id), 10)) ?? [];
   const { pillar } = parseValue(text) as ValueObject;
   assert.ok(pillar, text);

@@ -8,7 +8,7 @@ import { findMongod, startReplicaSet } from '@colonnade/test-support/replica-set
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
-import { watchMembers } from '../../packages/estate-store/src/mongo/members.ts';
+import { watchClusterMembers } from '../../packages/estate-store/src/mongo/members.ts';
 
 test('routers are recognized, even one that has never answered', {
   skip: await skipWithoutMongod(),
@@ -28,7 +28,7 @@ test('routers are recognized, even one that has never answered', {
     await router.exited;
   });
   const client = resources.use(new MongoClient(`mongodb://127.0.0.1:${upPort},127.0.0.1:${downPort}`));
-  const listMembers = watchMembers(client);
+  const listMembers = watchClusterMembers(client);
   await waitFor('the router', () => client.connect(), { limitMs: 120_000 });
   await waitFor('both members', () => listMembers().length === 2);
   assert.deepEqual(listMembers(), [

@@ -6,13 +6,13 @@ import { after, before, describe, test } from 'node:test';
 import { type Bus, connectBus } from '@colonnade/bus';
 import {
   type BusUser,
-  estateListAffected,
+  type DecryptContext,
+  estateListAffectedMinions,
+  kmsDecryptForMerger,
   kmsListKeys,
-  kmsOpenForMerger,
   mergerCompile,
   mergerExplain,
-  mergerRefresh,
-  type OpenContext,
+  mergerRequestMinionRefresh,
   startCall,
 } from '@colonnade/contracts';
 import { type ApiClient, createApiClient, type MasterCredentials } from '@colonnade/embedded';
@@ -81,13 +81,13 @@ describe('an attacker with', () => {
     assert.ok(items.every(({ ok }) => ok) && text.includes(PLAIN) && text.includes('$enc'));
     assert.deepEqual(findLeakedSecrets(text), []);
     const touchedReply = await bus.request(
-      estateListAffected,
+      estateListAffectedMinions,
       { touched: { kind: 'all' }, limit: 100 },
       call(),
     );
     assert.deepEqual(touchedReply.minions.map(({ id }) => id).sort(), ['db', 'web']);
     const refresh = { master: 'm2', generation: 'g', minions: ['db'] };
-    assert.match((await bus.request(mergerRefresh, refresh, call())).entry, /^\d+-\d+$/u);
+    assert.match((await bus.request(mergerRequestMinionRefresh, refresh, call())).entry, /^\d+-\d+$/u);
     await assert.rejects(bus.request(kmsListKeys, {}, call()));
   });
 
@@ -106,7 +106,7 @@ describe('an attacker with', () => {
   });
 
   /** Returns the encrypted values as they are stored. */
-  async function readStoredCiphertexts(): Promise<Map<string, { context: OpenContext; enc: Value }>> {
+  async function readStoredCiphertexts(): Promise<Map<string, { context: DecryptContext; enc: Value }>> {
     await using reader = await openSqliteReader({ path: stack.stack.storePath });
     const scopes = [...new Set(Array.from(createdPillars.values(), ({ pillarenv }) => pillarenv))];
     const snapshot = await reader.snapshot({
@@ -130,7 +130,11 @@ describe('an attacker with', () => {
     const names = SECRETS.map(([name]) => name);
     const items = names.map((name) => stolen.get(name) ?? assert.fail(name));
     const request = { master: 'm1', minion_id: 'web', items };
-    const { items: results } = await bus.request(kmsOpenForMerger, { ...request, token: m1.token }, call());
+    const { items: results } = await bus.request(
+      kmsDecryptForMerger,
+      { ...request, token: m1.token },
+      call(),
+    );
     assert.deepEqual(
       results.map((result, index) => [names[index], result.ok ? result.result : result.error.code]),
       [
@@ -141,11 +145,15 @@ describe('an attacker with', () => {
         ['vaults', 'secret of the vault'],
       ],
     );
-    await assert.rejects(bus.request(kmsOpenForMerger, { ...request, token: 'x' }, call()), {
+    await assert.rejects(bus.request(kmsDecryptForMerger, { ...request, token: 'x' }, call()), {
       code: 'unauthorized',
     });
     await assert.rejects(
-      bus.request(kmsOpenForMerger, { ...request, master: 'm2', minion_id: 'db', token: m1.token }, call()),
+      bus.request(
+        kmsDecryptForMerger,
+        { ...request, master: 'm2', minion_id: 'db', token: m1.token },
+        call(),
+      ),
       { code: 'unauthorized' },
     );
   });

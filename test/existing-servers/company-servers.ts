@@ -1,7 +1,12 @@
 // A company's servers, with hand-written configuration and with the data of a shop on each.
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { getExtraRedisSettings, runCommand, startChild, superviseServer } from '@colonnade/embedded/servers';
+import {
+  createRestartableServer,
+  getValkeyCommandLogSettings,
+  runCommand,
+  startChild,
+} from '@colonnade/embedded/servers';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { createNatsOperator } from '@colonnade/test-support/nats-operator';
@@ -72,11 +77,11 @@ save ""
 crash-log-enabled no
 crash-memcheck-enabled no
 slowlog-log-slower-than -1
-${getExtraRedisSettings(await runCommand(command, ['--version'])).join('\n')}
+${getValkeyCommandLogSettings(await runCommand(command, ['--version'])).join('\n')}
 `,
   );
   const start = () => startChild({ command, args: [file], logFile });
-  resources.use(superviseServer(await start(), logFile, start));
+  resources.use(createRestartableServer(await start(), logFile, start));
   await waitFor('Redis', async () => (await readFile(logFile, 'utf8')).includes('Ready to accept'));
   const admin = resources.adopt(new Redis({ host: '127.0.0.1', port, password: 'company' }), (client) =>
     client.disconnect(),

@@ -7,8 +7,8 @@ import {
   connectBridge,
   createApiClient,
   createMasterRedisUser,
-  type LaunchedService,
   registerMaster,
+  type ServiceLaunchContext,
   type ServiceProcess,
   type Stack,
   startStack,
@@ -170,7 +170,7 @@ function createEnv(
   ensureLink: (name: string, port: number) => Promise<ProxyLink>,
 ) {
   const storeUrl = mongo?.url.replace('/?', `/${generateDatabaseName()}?`);
-  return async ({ name, index, nats, redis }: LaunchedService): Promise<Record<string, string>> => {
+  return async ({ name, index, nats, redis }: ServiceLaunchContext): Promise<Record<string, string>> => {
     const processName = index === 0 ? name : `${name}-${index}`;
     const env: Record<string, string> = { TMPDIR: tmpDir };
     const natsUrl = `nats://127.0.0.1:${(await ensureLink(`${processName}-nats`, nats.port)).port}`;

@@ -12,8 +12,8 @@ import {
   createBridgeKey,
   derivePublicBridgeKey,
   inboxPrefix,
-  KMS_BARRIER_SUBJECT,
-  KMS_USED_PREFIX,
+  KMS_READ_BARRIER_SUBJECT,
+  KMS_USED_GRANTS_PREFIX,
   SHARED_FILES_PREFIX,
   taskStateSubject,
 } from '@colonnade/contracts';
@@ -34,7 +34,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-usage.ts';
+import { checkOutdatedBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-usage.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { createVitalsReader, parseTlsServers } from '../../packages/service-kit/src/vitals.ts';
@@ -298,7 +298,7 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
     );
   const waitForDoctorFinding = (expected: RegExp) =>
     waitUntilPasses(`doctor to say ${expected}`, async () => {
-      const [finding] = await checkBridgeKeys(stack.api.url, Promise.resolve(site));
+      const [finding] = await checkOutdatedBridgeKeys(stack.api.url, Promise.resolve(site));
       assert.match(`${finding?.ok ? 'passes' : 'fails'}: ${finding?.detail}`, expected);
     });
 
@@ -438,8 +438,8 @@ test('the reader of the second audit log, and every stream that refuses messages
     // while the stream is shrunk.
     ['audit-sink', auditDeadSubject('file')],
     ['pillar-api', auditSubject('pillar-api')],
-    ['crypto-kms', KMS_BARRIER_SUBJECT],
-    ['crypto-kms', `${KMS_USED_PREFIX}.one`],
+    ['crypto-kms', KMS_READ_BARRIER_SUBJECT],
+    ['crypto-kms', `${KMS_USED_GRANTS_PREFIX}.one`],
     ['pillar-api', taskStateSubject('one')],
     ['pillar-api', `${SHARED_FILES_PREFIX}.one`],
   ] as const;

@@ -4,7 +4,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { BRIDGE_FIELD, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
+import { BRIDGE_PAYLOAD_FIELD, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
 import { createFaultyHost } from '@colonnade/test-support/faulty-host';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { createHealthClient } from '@colonnade/test-support/health';
@@ -149,7 +149,7 @@ test('a malformed, oversized or unauthenticated report is refused, and changes n
   const valid = { v: 1, event: 'master_status', master: 'lab', host: 'c', token: lab.token, sent_at_ms: 1 };
   const send = async (change: object) => {
     const text = JSON.stringify({ ...valid, summary, ...change });
-    const id = await redis.xadd(bridgeRequestKey('lab'), '*', BRIDGE_FIELD, text);
+    const id = await redis.xadd(bridgeRequestKey('lab'), '*', BRIDGE_PAYLOAD_FIELD, text);
     return JSON.parse((await redis.blpop(bridgeReplyKey('lab', String(id)), 15))?.[1] ?? '{}').error?.code;
   };
   for (const [change, code] of [

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 import { connectBus } from '@colonnade/bus';
-import { estateRecordOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
+import { estateRecordRequestOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
 import { createMasterRedisUser, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
@@ -222,7 +222,7 @@ test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion lo
       ...refused,
       id: `stranger-${offset + i}`,
     }));
-    await bus.request(estateRecordOutcomes, { outcomes, served: [] }, startCall(60_000));
+    await bus.request(estateRecordRequestOutcomes, { outcomes, served: [] }, startCall(60_000));
   }
   await sendOk(admin, 'DELETE /masters/lab/minions/db-7', undefined, IF_MATCH_ANY);
   using db = new DatabaseSync(stack.storePath, { readOnly: true });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { BRIDGE_EVENT, writeBridgeRequest } from '@colonnade/contracts';
+import { encodeBridgeRequest, GET_PILLAR_EVENT } from '@colonnade/contracts';
 import { startSpanCollector } from '@colonnade/test-support/span-collector';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -27,14 +27,14 @@ const waitForLine = (file: string, ...fragments: string[]) =>
 async function merge(traceId: string, token = credentials.token) {
   const request = {
     v: 1,
-    event: BRIDGE_EVENT,
+    event: GET_PILLAR_EVENT,
     master: 'm1',
     minion_id: 'web',
     pillarenv: 'auto',
     ttl_ms: 20_000,
   } as const;
   const id = await bridge.sendRaw(
-    writeBridgeRequest({ ...request, token, traceparent: toTraceparent(traceId) }),
+    encodeBridgeRequest({ ...request, token, traceparent: toTraceparent(traceId) }),
   );
   return await bridge.receive(id, 20_000);
 }

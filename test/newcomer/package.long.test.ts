@@ -12,7 +12,7 @@ import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { buildForwardingPages } from '../../packages/deploy/src/moved-pages.ts';
+import { buildDocsForwardingPages } from '../../packages/deploy/src/moved-pages.ts';
 import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
 import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
@@ -60,7 +60,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
       files
         .map((entry) => stripHash(path.relative(installed, path.join(entry.parentPath, entry.name))))
         .sort(),
-      [...new Set([...listPackageFiles(), ...buildForwardingPages().keys()])].map(stripHash).sort(),
+      [...new Set([...listPackageFiles(), ...buildDocsForwardingPages().keys()])].map(stripHash).sort(),
     );
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);

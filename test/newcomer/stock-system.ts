@@ -5,12 +5,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getCACertificates } from 'node:tls';
 import {
-  findMirror,
+  findAptMirror,
   findOnPath,
   getToolsCacheDir,
-  installDebianPackages,
   installOnce,
   runCommand,
+  unpackDebianPackages,
   withProgress,
 } from '@colonnade/embedded/servers';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -55,10 +55,10 @@ cd ~/"My Project"`;
 async function buildRoot(release: string): Promise<string> {
   const root = path.join(getToolsCacheDir(process.env), `stock-${release}-${process.arch}`);
   const build = async (partial: string) => {
-    const mirror = await findMirror(process.env);
+    const mirror = await findAptMirror(process.env);
     assert.ok(mirror, "apt's sources include no mirror of Debian or Ubuntu");
     await using tools = await tempDir('debootstrap');
-    await installDebianPackages('debootstrap', ['debootstrap'], tools.path, process.env);
+    await unpackDebianPackages('debootstrap', ['debootstrap'], tools.path, process.env);
     const source = { MIRROR: mirror.url, COMPONENTS: mirror.components.join(), RELEASE: release };
     const env = { ...process.env, ...source, TOOLS: tools.path, ROOT: partial };
     await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD_SCRIPT], { env });

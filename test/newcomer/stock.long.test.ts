@@ -1,12 +1,12 @@
 // The first start on a minimal system. A Debian machine tests Debian's releases, and an Ubuntu machine tests Ubuntu's.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { findFreePort, findMirror } from '@colonnade/embedded/servers';
+import { findAptMirror, findFreePort } from '@colonnade/embedded/servers';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { copyBuiltPackage, copyCheckout } from './copy-checkout.ts';
 import { openStockSystem } from './stock-system.ts';
 
-const mirror = await findMirror(process.env);
+const mirror = await findAptMirror(process.env);
 const skip = (mirror === undefined || process.getuid?.() !== 0) && 'needs root on Debian or Ubuntu';
 const isUbuntu = mirror?.distribution === 'ubuntu';
 const RELEASES = isUbuntu

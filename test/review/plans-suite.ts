@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { COLLECTIONS_KEY, decodeTree, type Effects, zPlan } from '@colonnade/contracts';
+import { COLLECTIONS_PILLAR_PATH, decodeTree, type Effects, zPlan } from '@colonnade/contracts';
 import { createBundledCli, getStackEnv, type TestCli } from '@colonnade/test-support/cli/harness';
 import { openShell } from '@colonnade/test-support/cli/shell';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
@@ -148,10 +148,10 @@ function listDifferences(previous: ValueObject, current: ValueObject): string[] 
   const currentCollections = getCollections(current);
   const memberships = [
     ...Array.from(previousCollections.difference(currentCollections), (before) =>
-      formatChange({ path: COLLECTIONS_KEY, before }),
+      formatChange({ path: COLLECTIONS_PILLAR_PATH, before }),
     ),
     ...Array.from(currentCollections.difference(previousCollections), (after) =>
-      formatChange({ path: COLLECTIONS_KEY, after }),
+      formatChange({ path: COLLECTIONS_PILLAR_PATH, after }),
     ),
   ];
   // The rest of the `colonnade` key describes the response.

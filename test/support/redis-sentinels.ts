@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
+  createRestartableServer,
   type RedisServer,
   type RunningServer,
   startChild,
   startRedis,
-  superviseServer,
   waitUntilReady,
 } from '@colonnade/embedded/servers';
 import { findFreePort } from './free-port.ts';
@@ -105,5 +105,5 @@ async function startSentinel(binary: string, dir: string, primary: RedisServer):
     await waitUntilReady('Sentinel', child, logFile, isReady);
     return child;
   };
-  return Object.assign(superviseServer(await launch(), logFile, launch), { host: HOST, port });
+  return Object.assign(createRestartableServer(await launch(), logFile, launch), { host: HOST, port });
 }

@@ -4,10 +4,10 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import {
+  createRestartableServer,
   findOnPath,
   type RunningServer,
   startChild,
-  superviseServer,
   waitUntilReady,
 } from '@colonnade/embedded/servers';
 import { MongoClient } from 'mongodb';
@@ -112,7 +112,7 @@ export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<
 async function startMember(launch: LaunchOptions): Promise<ReplicaSetMember> {
   const url = `mongodb://127.0.0.1:${launch.port}/?directConnection=true${launch.tls ? '&tls=true' : ''}`;
   const logFile = path.join(launch.dir, 'mongod.log');
-  const server = superviseServer(await startProcess(launch, logFile), logFile, async () => {
+  const server = createRestartableServer(await startProcess(launch, logFile), logFile, async () => {
     const child = await startProcess(launch, logFile);
     // A lone member is briefly a secondary before it elects itself.
     const roles: readonly Role[] = launch.isSoleMember ? ['primary'] : ['primary', 'secondary'];

@@ -7,13 +7,18 @@ export {
   RefusedRequest,
 } from './api-client.ts';
 export type {
+  ListResponseItem,
   OperationBody,
   OperationByName,
   OperationParams,
   OperationQuery,
   OperationRequest,
   OperationResponse,
-  ResponseItem,
 } from './operations.ts';
 export { ETAG_PATHS, FORCEABLE, REVIEWABLE } from './traits.generated.ts';
-export { type Api, createApi, ProposalCreated, type ReviewMode } from './typed-client.ts';
+export {
+  createTypedApiClient,
+  ProposalCreated,
+  type ProtectedWriteMode,
+  type TypedApiClient,
+} from './typed-client.ts';

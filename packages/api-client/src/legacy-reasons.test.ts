@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inferReason } from './legacy-reasons.ts';
+import { inferReasonFromMessage } from './legacy-reasons.ts';
 
 test('infers reasons from the error messages of releases before 0.4.0', () => {
   const broken = 'this would break references: a. Nothing was written. Mend these first';
@@ -27,5 +27,5 @@ test('infers reasons from the error messages of releases before 0.4.0', () => {
     ['there is no pillar --force', undefined],
   ];
   for (const [message, reason, details] of cases)
-    assert.deepEqual(inferReason(message), reason && { reason, details }, message);
+    assert.deepEqual(inferReasonFromMessage(message), reason && { reason, details }, message);
 });

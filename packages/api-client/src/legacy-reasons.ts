@@ -51,7 +51,7 @@ const RULES: readonly Rule[] = [
  * Infers the reason of an error from its message, because servers before 0.4.0 send no `reason`. This is the only
  * place where a client reads a server's wording, and a new reason needs no rule here.
  */
-export function inferReason(message: string): ReasonWithDetails | undefined {
+export function inferReasonFromMessage(message: string): ReasonWithDetails | undefined {
   for (const [pattern, read] of RULES) {
     const match = pattern.exec(message);
     if (match !== null) return read(match.slice(1), message);

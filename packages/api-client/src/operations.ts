@@ -13,7 +13,7 @@ export type OperationBody<Name extends OperationName> = z.input<OperationMap[Nam
 /** A response exactly as it was sent: integers are bigints, and keys keep their order. */
 export type OperationResponse<Name extends OperationName> = z.input<OperationMap[Name]['answer']>;
 /** One item of a list response. */
-export type ResponseItem<Name extends OperationName> =
+export type ListResponseItem<Name extends OperationName> =
   OperationResponse<Name> extends { items: (infer Item)[] } ? Item : never;
 
 /** Undefined query and body fields are not sent. */

@@ -2,7 +2,7 @@
 // the console all render these sections, and only escape and style them. Also runs in the browser.
 import type {
   ChangeRow,
-  Coverage,
+  EffectCollectionCoverage,
   Effects,
   Plan,
   PlanOutcome,
@@ -10,26 +10,30 @@ import type {
   ProposalView,
 } from '@colonnade/contracts';
 import { formatQuantity } from '@colonnade/contracts/plural';
-import { type ChangeSides, effectSideToOutline, withProtectedMinions } from '@colonnade/value/changes';
+import {
+  type BeforeAfterOutlines,
+  effectValueToOutline,
+  restateAsCoverageChange,
+} from '@colonnade/value/changes';
 import type { Value } from '@colonnade/value/json';
 import { valueToOutline } from '@colonnade/value/outline';
 
 /** `!` marks a problem, `-` a removal, and `*` a note. */
 type RemarkRow = { kind: 'remark'; sign: '!' | '-' | '*' | ''; text: string };
 /** A changed record. `sides` holds its values as outlines. */
-export type RecordRow = { kind: 'record'; change: ReviewChange; sides: ChangeSides };
+export type ChangedRecordRow = { kind: 'record'; change: ReviewChange; sides: BeforeAfterOutlines };
 /** The change to one path, for some minions. A row without `sides` is a problem, which `remark` describes. */
-export type EffectRow = {
+export type MinionEffectRow = {
   kind: 'effect';
   path: string;
   env?: string | undefined;
   affected: AffectedMinions;
-  sides?: ChangeSides;
+  sides?: BeforeAfterOutlines;
   remark?: string | undefined;
 };
 /** A pillar whose proposed secrets a reviewer can reveal. */
 type SecretRow = { kind: 'secret'; secret: NonNullable<ProposalPlan['secrets']>[number] };
-export type ReviewRow = RemarkRow | RecordRow | EffectRow | SecretRow;
+export type ReviewRow = RemarkRow | ChangedRecordRow | MinionEffectRow | SecretRow;
 
 /** `title` contains no user text, and `omittedCount` counts the rows that are left out. */
 export type ReviewSection = {
@@ -40,7 +44,8 @@ export type ReviewSection = {
   isAlarming?: boolean;
 };
 
-type AffectedMinions = Pick<Effects['changes'][number], 'count' | 'minions' | 'new_minion'> & Coverage;
+type AffectedMinions = Pick<Effects['changes'][number], 'count' | 'minions' | 'new_minion'> &
+  EffectCollectionCoverage;
 /** A closed proposal keeps only the names of its changes. */
 type ReviewChange = ProposalView['changes'][number] & Partial<ChangeRow>;
 type ReviewProblem = string | (Plan['problems'][number] & { file?: string | undefined });
@@ -57,7 +62,7 @@ export type ReviewInput = Partial<Omit<Plan & ProposalPlan, 'problems' | 'change
 function assertNoFieldsLeft(_fields: Record<string, never>): void {}
 
 /** @param refusalTitle the title for the reasons why it cannot be applied */
-export function buildReview(input: ReviewInput, refusalTitle = 'Refused'): ReviewSection[] {
+export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'): ReviewSection[] {
   const { problems = [], problems_more, skipped = [], changes = [], changes_more, ...otherFields } = input;
   const {
     effects,
@@ -138,10 +143,19 @@ export function buildReview(input: ReviewInput, refusalTitle = 'Refused'): Revie
 }
 
 /** Reviews what an applied proposal or an emergency wrote. */
-export function buildAppliedReview({ secrets, secrets_more, ...written }: WrittenChanges): ReviewSection[] {
+export function buildAppliedReviewSections({
+  secrets,
+  secrets_more,
+  ...written
+}: WrittenChanges): ReviewSection[] {
   const { changes, changes_more, skipped, ...unhandledFields } = written;
   assertNoFieldsLeft(unhandledFields);
-  return buildReview({ changes, changes_more, skipped, outcome: { ...NO_OUTCOME, secrets, secrets_more } });
+  return buildReviewSections({
+    changes,
+    changes_more,
+    skipped,
+    outcome: { ...NO_OUTCOME, secrets, secrets_more },
+  });
 }
 
 const NO_OUTCOME: PlanOutcome = { coverage: [] };
@@ -170,8 +184,8 @@ function describeProtection({ id, approvals, via }: NonNullable<Plan['protection
   return `Protection ${id} needs ${formatQuantity(approvals, 'approval')}${exception}.`;
 }
 
-function buildRecordRow(row: ReviewChange): RecordRow {
-  const change = withProtectedMinions(row);
+function buildRecordRow(row: ReviewChange): ChangedRecordRow {
+  const change = restateAsCoverageChange(row);
   const hasMarkers = change.kind === 'pillar' || change.kind === 'schema';
   const toSideOutline = (side: Value | undefined) =>
     side === undefined || hasMarkers ? side : valueToOutline(side);
@@ -186,7 +200,7 @@ function buildRecordRow(row: ReviewChange): RecordRow {
 function buildBrokenReferenceRows(
   effects: Effects | undefined,
   newlyProtected: Effects | undefined,
-): EffectRow[] {
+): MinionEffectRow[] {
   const listRowKeys = ({ env, path, minions }: Effects['broken'][number]) =>
     minions.map((minion) => JSON.stringify([env, path, minion]));
   const listedKeys = new Set(effects?.broken.flatMap(listRowKeys));
@@ -198,7 +212,7 @@ function buildBrokenReferenceRows(
   });
 }
 
-function buildViolationRows(effects: Effects | undefined): EffectRow[] {
+function buildViolationRows(effects: Effects | undefined): MinionEffectRow[] {
   return (effects?.misfits ?? []).map(({ name: _, path, env, reason, scope, ...affected }) => {
     return { kind: 'effect', path, env, affected, remark: `${reason}, by the schema in ${scope}` };
   });
@@ -214,8 +228,8 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
   const rows = changes
     .map((row, i) => ({ ...outcome?.coverage[i], ...row }))
     .sort((a, b) => rank(a) - rank(b))
-    .map(({ path, env, before, after, secret, ...affectedMinions }): EffectRow => {
-      const sides = { before: effectSideToOutline(before), after: effectSideToOutline(after) };
+    .map(({ path, env, before, after, secret, ...affectedMinions }): MinionEffectRow => {
+      const sides = { before: effectValueToOutline(before), after: effectValueToOutline(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
       return { kind: 'effect', path, env, affected: affectedMinions, sides, remark };

@@ -2,10 +2,10 @@ import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts
 import { isMapping, parseValue } from '@colonnade/value';
 import { type ApiClientOptions, type ApiClientResponse, createApiClient } from './api-client.ts';
 import {
+  type ListResponseItem,
   type OperationQuery,
   type OperationRequest,
   type OperationResponse,
-  type ResponseItem,
   toHttpRequest,
 } from './operations.ts';
 import { REVIEWABLE } from './traits.generated.ts';
@@ -19,7 +19,7 @@ type StreamedRequest<Name extends OperationName> = Omit<OperationRequest<Name>, 
  * releases. Every method throws a ColonnadeError: the API's own, or `unavailable` if the server does not respond. A
  * write that becomes a proposal throws ProposalCreated.
  */
-export type Api = {
+export type TypedApiClient = {
   call<Name extends OperationName>(
     name: Name,
     request?: OperationRequest<Name>,
@@ -38,7 +38,7 @@ export type Api = {
   readAll<Name extends OperationName & `GET ${string}`>(
     name: Name,
     query: OperationQuery<Name>,
-  ): Promise<ResponseItem<Name>[]>;
+  ): Promise<ListResponseItem<Name>[]>;
   /** Calls an operation whose response is streamed. */
   stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<Response>;
   /** Calls an operation whose request body is streamed. */
@@ -59,7 +59,7 @@ export class ProposalCreated extends Error {
 }
 
 /** How a client handles writes that a protection would block. `git` proposes a secret for a repository's files. */
-export type ReviewMode = keyof typeof REVIEW_QUERIES;
+export type ProtectedWriteMode = keyof typeof REVIEW_QUERIES;
 
 const REVIEW_QUERIES = {
   propose: { propose: 'true' },
@@ -68,11 +68,11 @@ const REVIEW_QUERIES = {
 };
 
 /** @param baseUrl the URL of pillar-api; its path, if any, is prepended to every route */
-export function createApi(
+export function createTypedApiClient(
   baseUrl: string,
   token: string,
-  options: ApiClientOptions & { review?: ReviewMode } = {},
-): Api {
+  options: ApiClientOptions & { review?: ProtectedWriteMode } = {},
+): TypedApiClient {
   const client = createApiClient(baseUrl, token, options);
   const buildRequest = <Name extends OperationName>(name: Name, request: OperationRequest<Name> = {}) => {
     const reviewQuery =
@@ -91,7 +91,7 @@ export function createApi(
     if (status !== 200 || isMapping(value)) return value as OperationResponse<Name>;
     throw new ColonnadeError('internal', `${new URL(baseUrl).origin} does not answer as pillar-api does`);
   };
-  const api: Api = {
+  const api: TypedApiClient = {
     async call(name, request) {
       const { method, path, body, headers } = buildRequest(name, request);
       return unwrapResponse(name, await client.call(method, path, body, headers));
@@ -107,7 +107,7 @@ export function createApi(
       return response.status < 400 ? unwrapResponse(name, response) : undefined;
     },
     async readAll(name, filters) {
-      type Page = { items: ResponseItem<typeof name>[]; next_cursor?: string | null };
+      type Page = { items: ListResponseItem<typeof name>[]; next_cursor?: string | null };
       const items: Page['items'] = [];
       let cursor: string | undefined;
       do {

@@ -1,9 +1,9 @@
 import path from 'node:path';
 import { type AuditAnchor, pluralize } from '@colonnade/contracts';
-import type { ChainPoint, ChainViolation, LogVerification } from './verification.ts';
+import type { ChainPoint, ChainViolation, LogVerificationResult } from './verification.ts';
 
 /** Tracks which anchors have been matched during verification, and reports the unmatched ones at the end. */
-export type AnchorCheck = {
+export type AnchorMatcher = {
   /**
    * Compares a point in the chain with the anchors.
    * @param isOpening true if the point starts a file or follows a gap. An anchor there may belong to the earlier records,
@@ -21,7 +21,7 @@ export type AnchorCheck = {
   findViolation(
     logPath: string,
     walk: { logStart: ChainPoint | undefined; previousEnd: ChainPoint | undefined },
-    result: LogVerification,
+    result: LogVerificationResult,
   ): ChainViolation | undefined;
 };
 
@@ -30,7 +30,7 @@ export type AnchorCheck = {
  * may predate the log, unless their sequence number and time fall inside it. Every anchor after the first match must
  * match too. The log may be ahead of the last anchor but never behind it, because only synced records are anchored.
  */
-export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck {
+export function createAnchorMatcher(anchors: readonly AuditAnchor[]): AnchorMatcher {
   const toAnchorKey = (stream: string, seq: number, head: string) => `${stream} ${seq} ${head}`;
   const anchorsByKey = new Map(
     anchors.map((anchor) => [toAnchorKey(anchor.stream_created, anchor.seq, anchor.chain), anchor]),

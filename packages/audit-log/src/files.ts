@@ -66,13 +66,13 @@ export function parseRotationStamp(stamp: string): number {
 }
 
 /** A log file and its journal. Either may be missing. */
-export type LogPart = { name: string; log: string | undefined; journal: string | undefined };
+export type LogSegment = { name: string; log: string | undefined; journal: string | undefined };
 
 /**
  * Lists all parts of a log, including rotated and compressed ones, from the oldest to the active one.
  * @throws ColonnadeError `not_found` if the directory does not exist
  */
-export async function listLogParts(logPath: string): Promise<LogPart[]> {
+export async function listLogSegments(logPath: string): Promise<LogSegment[]> {
   const names = getLogFileNames(logPath);
   const keepIfExists = (file: string) => (existsSync(file) ? file : undefined);
   const rotated = await names.listRotated().catch((error: NodeJS.ErrnoException) => {
@@ -102,8 +102,8 @@ export async function listLogParts(logPath: string): Promise<LogPart[]> {
  * Lists the parts whose log file exists.
  * @throws ColonnadeError `not_found` if there are none
  */
-export async function listReadableLogParts(logPath: string): Promise<(LogPart & { log: string })[]> {
-  const parts = (await listLogParts(logPath)).flatMap((part) =>
+export async function listReadableLogSegments(logPath: string): Promise<(LogSegment & { log: string })[]> {
+  const parts = (await listLogSegments(logPath)).flatMap((part) =>
     part.log === undefined ? [] : [{ ...part, log: part.log }],
   );
   if (parts.length > 0) return parts;

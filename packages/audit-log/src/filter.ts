@@ -4,7 +4,7 @@ import {
   isLevelAtLeast,
   type PolicyEvaluator,
 } from '@colonnade/audit/policy';
-import { AUDIT_FLOOR } from '@colonnade/contracts';
+import { ALWAYS_RECORDED_ANNOTATION } from '@colonnade/contracts';
 import { parseValue, toCanonicalBytes, type ValueObject } from '@colonnade/value';
 import { type EventParseResult, type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 
@@ -12,7 +12,7 @@ import { type EventParseResult, type ParsedEvent, parseAuditEvent } from './pars
  * Chooses the level at which a backend receives an event. `None` drops the event, and a lower level than the event's
  * strips bodies.
  */
-export type EventFilter = (event: ParsedEvent) => AuditLevel;
+export type EventLevelFilter = (event: ParsedEvent) => AuditLevel;
 
 type ValidEvent = Extract<EventParseResult, { ok: true }>;
 
@@ -23,7 +23,7 @@ const MAX_DEPTH = 512;
  * Applies a policy to an event that is already recorded. The policy can drop the event or reduce its level. An event
  * with a floor (see docs/security/audit.md) is never dropped.
  */
-export function createPolicyFilter(policy: PolicyEvaluator): EventFilter {
+export function createPolicyFilter(policy: PolicyEvaluator): EventLevelFilter {
   return (event) => {
     const { level, omitStages } = policy.evaluate(toAuditAttributes(event));
     const omitted = level === 'None' || (omitStages as readonly string[]).includes(event.stage);
@@ -36,7 +36,10 @@ export function createPolicyFilter(policy: PolicyEvaluator): EventFilter {
  * Returns the event as the backend should receive it, or undefined to drop it. The bytes change only if the level is
  * lowered.
  */
-export function applyFilter(parsed: ValidEvent, filter: EventFilter | undefined): ValidEvent | undefined {
+export function applyLevelFilter(
+  parsed: ValidEvent,
+  filter: EventLevelFilter | undefined,
+): ValidEvent | undefined {
   if (filter === undefined) return parsed;
   const level = filter(parsed.event);
   if (level === 'None') return undefined;
@@ -57,7 +60,7 @@ function lowerLevel(parsed: ValidEvent, level: AuditLevel): ValidEvent {
 }
 
 function hasFloor({ annotations }: ParsedEvent): boolean {
-  return getStringField(annotations, AUDIT_FLOOR) === 'true';
+  return getStringField(annotations, ALWAYS_RECORDED_ANNOTATION) === 'true';
 }
 
 /** Extracts the attributes that a Kubernetes audit policy matches on. */

@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises';
-import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
-import { getLogFileNames, listReadableLogParts } from './files.ts';
+import { CLUSTER_ANNOTATION, PARENT_REQUEST_ANNOTATION } from '@colonnade/contracts';
+import { getLogFileNames, listReadableLogSegments } from './files.ts';
 import type { JournalRecord } from './journal.ts';
-import { isPartOlderThan, readLatestTimes } from './latest-times.ts';
-import { findOldLines } from './old-lines.ts';
+import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
+import { findSkippableOldLines } from './old-lines.ts';
 import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import { readVerifiedLines, type SequenceRange, type SkippedLines } from './verified-lines.ts';
 
@@ -44,12 +44,12 @@ export async function* findEvents(
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createEventMatcher(query);
   const sinceMs = parseOptionalTime(query.since);
-  const parts = await listReadableLogParts(logPath);
-  const latestTimes = sinceMs === undefined ? {} : await readLatestTimes(getLogFileNames(logPath));
+  const parts = await listReadableLogSegments(logPath);
+  const latestTimes = sinceMs === undefined ? {} : await readLatestTimesCache(getLogFileNames(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    if (sinceMs !== undefined && (await isPartOlderThan(part, latestTimes, sinceMs))) continue;
-    const oldLines = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
+    if (sinceMs !== undefined && (await isSegmentOlderThan(part, latestTimes, sinceMs))) continue;
+    const oldLines = sinceMs === undefined ? undefined : await findSkippableOldLines(part, sinceMs);
     if (oldLines === 'all') continue;
     for await (const { record, bytes } of readVerifiedLines(part, onSkipped, oldLines)) {
       if (range !== undefined && !isInRange(record, range)) continue;
@@ -75,7 +75,9 @@ export function createEventMatcher(query: AuditLogQuery): (event: ParsedEvent) =
     const users = [event.user, event.impersonatedUser] as ({ username?: unknown } | undefined)[];
     const time = Date.parse(String(event.stageTimestamp));
     return (
-      (auditID === undefined || event.auditID === auditID || annotations[AUDIT_PART_OF] === auditID) &&
+      (auditID === undefined ||
+        event.auditID === auditID ||
+        annotations[PARENT_REQUEST_ANNOTATION] === auditID) &&
       (user === undefined || users.some((candidate) => candidate?.username === user)) &&
       (verb === undefined || event.verb === verb) &&
       (resource === undefined ||
@@ -84,7 +86,7 @@ export function createEventMatcher(query: AuditLogQuery): (event: ParsedEvent) =
       (namespace === undefined || object.namespace === namespace) &&
       (name === undefined || object.name === name) &&
       (query.cluster === undefined ||
-        (event.annotations as Record<string, unknown> | undefined)?.[AUDIT_CLUSTER] === query.cluster) &&
+        (event.annotations as Record<string, unknown> | undefined)?.[CLUSTER_ANNOTATION] === query.cluster) &&
       (since === undefined || time >= since) &&
       (until === undefined || time <= until)
     );

@@ -1,6 +1,6 @@
 import { type FileHandle, open, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listLogParts, readLogLines } from './files.ts';
+import { listLogSegments, readLogLines } from './files.ts';
 
 export type FollowOptions = {
   /** How many of the most recent matching lines to yield first. */
@@ -58,7 +58,7 @@ async function readLastLines(
   matches: (line: string) => boolean,
 ): Promise<string[]> {
   let lines: string[] = [];
-  const parts = await listLogParts(logPath);
+  const parts = await listLogSegments(logPath);
   for (const [i, { log }] of parts.toReversed().entries()) {
     if (log === undefined) continue;
     const partLines: string[] = [];

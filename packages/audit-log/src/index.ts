@@ -2,30 +2,30 @@ export {
   getLogFileNames,
   getNextRotationStamp,
   type LogFileNames,
-  type LogPart,
-  listLogParts,
-  listReadableLogParts,
+  type LogSegment,
+  listLogSegments,
+  listReadableLogSegments,
   openJournal,
   parseRotationStamp,
   type RotatedLog,
   readRawLines,
 } from './files.ts';
-export { applyFilter, createPolicyFilter, type EventFilter, toAuditAttributes } from './filter.ts';
+export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
 export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
-  buildRemovalUri,
+  buildLogRemovalUri,
   CHAIN_START,
   type ChainedFields,
-  computeNextHead,
+  computeNextChainHead,
   formatHeader,
   formatRecord,
   JOURNAL_FORMAT,
   type JournalHeader,
   type JournalRecord,
   parseHeader,
+  parseLogRemovalChainHead,
   parseRecord,
-  parseRemovalHead,
 } from './journal.ts';
 export { buildLatestTimesCache } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
@@ -40,15 +40,15 @@ export { readLastStoredMs } from './position.ts';
 export { isRecurringWrite } from './recurring.ts';
 export {
   appendStretch,
+  cacheStretches,
   getEventTimestamp,
   type RoutineStretch,
-  recordStretches,
   type StretchCache,
 } from './routine-stretches.ts';
 export {
   canSkipRoutineEvents,
+  getEventCluster,
   getEventNotes,
-  getEventOrigin,
   getEventOutcome,
   getEventPillarenv,
   getRevealDetails,
@@ -56,7 +56,7 @@ export {
   isRoutineEvent,
   summarizeEvent,
 } from './summarize.ts';
-export type { ChainPoint, ChainViolation, LogPoint, LogVerification } from './verification.ts';
+export type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
 export type { SequenceRange, SkippedLines } from './verified-lines.ts';
 export { compareWithJournal, findMissingSequences } from './verified-lines.ts';
 export { verifyLog } from './verify.ts';

@@ -83,7 +83,7 @@ const scratch = Buffer.alloc(16 * 1024);
  * (8 bytes each, big-endian), the letter of the record's kind, and the line without its newline. Changing, removing or
  * moving a line changes every later head.
  */
-export function computeNextHead(
+export function computeNextChainHead(
   head: string,
   { kind, seq, storedAtNs }: ChainedFields,
   line: Uint8Array,
@@ -104,13 +104,13 @@ export function computeNextHead(
  * The request URI of the gap record that reports removed files. It ends with the chain's head at the start of the
  * oldest remaining file. Both line formats include the URI, so the chain covers it.
  */
-export function buildRemovalUri(keptFrom: string): string {
+export function buildLogRemovalUri(keptFrom: string): string {
   return `audit-sink:file?kept-from=${keptFrom}`;
 }
 
 const REMOVAL_URI_PATTERN = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
 
 /** Returns the head named by a removal record, or undefined for any other line. */
-export function parseRemovalHead(line: string): string | undefined {
+export function parseLogRemovalChainHead(line: string): string | undefined {
   return REMOVAL_URI_PATTERN.exec(line)?.[1];
 }

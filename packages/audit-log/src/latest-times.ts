@@ -5,8 +5,8 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError, decode, encodeText } from '@colonnade/contracts';
 import { z } from 'zod';
-import { isUnreadableFileError, type LogFileNames, type LogPart } from './files.ts';
-import { findTimestamp } from './old-lines.ts';
+import { isUnreadableFileError, type LogFileNames, type LogSegment } from './files.ts';
+import { findOffsetByTimestamp } from './old-lines.ts';
 import { readLastRecord } from './position.ts';
 
 /** The latest timestamp in each file, in epoch milliseconds, keyed by `readFileVersion`. */
@@ -24,7 +24,7 @@ async function readFileVersion(log: string): Promise<string> {
 }
 
 /** A cache that is missing, damaged or closed to this user counts as empty, which only makes a search slower. */
-export async function readLatestTimes({ times }: LogFileNames): Promise<LatestTimes> {
+export async function readLatestTimesCache({ times }: LogFileNames): Promise<LatestTimes> {
   try {
     return decode(zCache, await readFile(times, 'utf8')).latest_ms;
   } catch (error) {
@@ -38,8 +38,8 @@ export async function readLatestTimes({ times }: LogFileNames): Promise<LatestTi
  * Whether all records of a file are dated and were stored earlier. The journal must agree, because nothing verifies the
  * cache. A missing file is left for its reader to report.
  */
-export async function isPartOlderThan(
-  { log, journal }: LogPart & { log: string },
+export async function isSegmentOlderThan(
+  { log, journal }: LogSegment & { log: string },
   times: LatestTimes,
   sinceMs: number,
 ): Promise<boolean> {
@@ -54,7 +54,7 @@ export async function buildLatestTimesCache(
   names: LogFileNames,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const cachedTimes = await readLatestTimes(names);
+  const cachedTimes = await readLatestTimesCache(names);
   const latest: Record<string, number> = {};
   for (const { gz, log = gz } of await names.listRotated()) {
     if (log === undefined) continue;
@@ -69,7 +69,7 @@ export async function buildLatestTimesCache(
 async function findLatestTime(log: string): Promise<number> {
   try {
     let latestMs = 0;
-    const unusualOffset = await findTimestamp(log, (timeMs) => {
+    const unusualOffset = await findOffsetByTimestamp(log, (timeMs) => {
       if (timeMs > latestMs) latestMs = timeMs;
       return false;
     });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { tempDir } from '@colonnade/test-support/temp';
 import { getLogFileNames } from './files.ts';
-import { CHAIN_START, computeNextHead, formatHeader, formatRecord, JOURNAL_FORMAT } from './journal.ts';
+import { CHAIN_START, computeNextChainHead, formatHeader, formatRecord, JOURNAL_FORMAT } from './journal.ts';
 import { findNewestEvents } from './newest-first.ts';
 import type { ParsedEvent } from './parse-message.ts';
 
@@ -28,7 +28,7 @@ async function writeLog(file: string, from: number, to: number, start = CHAIN_ST
   for (let seq = from; seq < to; seq += 1) {
     const line = `{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","stage":"Panic","auditID":"${seq}"}`;
     const record = { kind: 'e', seq, storedAtNs: 1n } as const;
-    head = computeNextHead(head, record, Buffer.from(line));
+    head = computeNextChainHead(head, record, Buffer.from(line));
     log += `${line}\n`;
     journal += formatRecord({ ...record, head, end: log.length });
   }

@@ -3,8 +3,8 @@ import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
-import { type LogPart, listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
-import { computeNextHead, type JournalRecord, parseRecord } from './journal.ts';
+import { type LogSegment, listReadableLogSegments, readRawLines, tryParseHeader } from './files.ts';
+import { computeNextChainHead, type JournalRecord, parseRecord } from './journal.ts';
 import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import {
   findJournalLocation,
@@ -14,9 +14,9 @@ import {
 } from './position.ts';
 import {
   appendStretch,
-  type FileStretches,
+  type FileStretchCache,
   getEventTimestamp,
-  openStretches,
+  openFileStretchCache,
   pickEarlierTimestamp,
   type RoutineStretch,
   type StretchCache,
@@ -72,8 +72,8 @@ type FileHeader = {
   isStart: boolean;
 };
 type LogFile = FileHeader & { log: string; journal: string };
-type SearchedFile = LogFile & { stretches: FileStretches | undefined };
-type Listing = readonly (LogPart & { log: string })[];
+type SearchedFile = LogFile & { stretches: FileStretchCache | undefined };
+type Listing = readonly (LogSegment & { log: string })[];
 type PreviousRecord = Pick<JournalRecord, 'end' | 'head'>;
 /** A journal record with its byte range in the journal and the preceding record. */
 type JournalEntry = { record: JournalRecord; from: number; to: number; before: PreviousRecord };
@@ -98,11 +98,11 @@ export async function findNewestEvents<T>(
 ): Promise<NewestEventsPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
-    const listing = await listReadableLogParts(logPath);
+    const listing = await listReadableLogSegments(logPath);
     const page = readPage(listing, search, deadlineMs);
     await Promise.allSettled([page]);
     // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
-    if (isDeepStrictEqual(listing, await listReadableLogParts(logPath))) return page;
+    if (isDeepStrictEqual(listing, await listReadableLogSegments(logPath))) return page;
   }
 }
 
@@ -185,7 +185,7 @@ async function* readBlocks(
   for (const file of files.slice(0, count).reverse()) {
     let end = (await stat(file.journal)).size;
     if (file.journal === pageStart?.journal) end = Math.min(end, pageStart.offset);
-    const part = { ...file, stretches: cache && (await openStretches(cache, file)) };
+    const part = { ...file, stretches: cache && (await openFileStretchCache(cache, file)) };
     while (end > 0) {
       const block = await readBlock(part, end);
       end = block.start;
@@ -276,7 +276,10 @@ async function readVerifiedLines<T>(
     if (offset >= end) break;
     const entry = byStart.get(offset);
     offset += bytes.length + 1;
-    if (entry === undefined || computeNextHead(entry.before.head, entry.record, bytes) !== entry.record.head)
+    if (
+      entry === undefined ||
+      computeNextChainHead(entry.before.head, entry.record, bytes) !== entry.record.head
+    )
       continue;
     const parsed = parseAuditEvent(bytes);
     if (!parsed.ok) {

@@ -1,8 +1,8 @@
 // Records are not in the order of their timestamps, because clocks differ and old events can be imported. Only the lines
 // themselves can therefore prove that they are too old for a search, but looking at their timestamps is far cheaper than
 // verifying and parsing them.
-import { type LogPart, readChunks, readRawLines } from './files.ts';
-import { computeNextHead } from './journal.ts';
+import { type LogSegment, readChunks, readRawLines } from './files.ts';
+import { computeNextChainHead } from './journal.ts';
 import { findLastRecordBefore, type RecordWithOffset, readFirstRecordFrom } from './position.ts';
 
 /** Matches a timestamp, or else anything that could be one in an unusual spelling, such as an escaped letter. */
@@ -15,12 +15,12 @@ const NEWLINE = 0x0a;
  * @returns the last record to skip, `all`, or undefined if the search must read the whole file
  * @throws the same errors as readRawLines
  */
-export async function findOldLines(
-  { log, journal }: LogPart & { log: string },
+export async function findSkippableOldLines(
+  { log, journal }: LogSegment & { log: string },
   sinceMs: number,
 ): Promise<RecordWithOffset | 'all' | undefined> {
   if (journal === undefined) return undefined;
-  const firstRecentOffset = await findTimestamp(log, (timeMs) => timeMs >= sinceMs);
+  const firstRecentOffset = await findOffsetByTimestamp(log, (timeMs) => timeMs >= sinceMs);
   const storedBeforeNs = sinceMs * 1e6;
   const last = await findLastRecordBefore(
     journal,
@@ -38,12 +38,15 @@ export async function findOldLines(
   const next = lastSkipped && (await readFirstRecordFrom(journal, lastSkipped.offset + 1));
   if (lastSkipped === undefined || next === undefined) return undefined;
   for await (const { bytes } of readRawLines(log, lastSkipped.end))
-    return computeNextHead(lastSkipped.head, next, bytes) === next.head ? lastSkipped : undefined;
+    return computeNextChainHead(lastSkipped.head, next, bytes) === next.head ? lastSkipped : undefined;
   return undefined;
 }
 
 /** Returns an offset in the first line whose timestamp is wanted or unusually spelled, or infinity if there is none. */
-export async function findTimestamp(log: string, isWanted: (timeMs: number) => boolean): Promise<number> {
+export async function findOffsetByTimestamp(
+  log: string,
+  isWanted: (timeMs: number) => boolean,
+): Promise<number> {
   let offset = 0;
   let partial = '';
   for await (const chunk of readChunks(log)) {

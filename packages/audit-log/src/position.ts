@@ -1,7 +1,7 @@
 // Two logs of one stream hold the same records in different files. A position identifies a record in either log.
 import { stat } from 'node:fs/promises';
 import type { StreamPosition } from '@colonnade/contracts';
-import { listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
+import { listReadableLogSegments, readRawLines, tryParseHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
 /** Enough for about ten records. */
@@ -128,7 +128,7 @@ export async function findLastRecordBefore(
  * @throws ColonnadeError `not_found` if there is no log
  */
 export async function readLastStoredMs(logPath: string): Promise<number> {
-  for (const { journal } of (await listReadableLogParts(logPath)).toReversed()) {
+  for (const { journal } of (await listReadableLogSegments(logPath)).toReversed()) {
     const last = journal && (await findLastRecordBefore(journal, () => true));
     if (last) return Number(last.storedAtNs / 1_000_000n);
   }

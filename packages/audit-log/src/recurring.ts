@@ -1,5 +1,5 @@
 import type { ParsedEvent } from './parse-message.ts';
-import { getEventOrigin, isUnchanged, summarizeEvent } from './summarize.ts';
+import { getEventCluster, isNoOpWrite, summarizeEvent } from './summarize.ts';
 
 /** Workloads make these requests all day, and none of them changes the estate. */
 const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([
@@ -19,8 +19,8 @@ const HUMAN_SYSTEM_USERS: ReadonlySet<string> = new Set(['system:anonymous', 'sy
 export function isRecurringWrite(event: ParsedEvent): boolean {
   const { kind, verb, resource, user } = summarizeEvent(event);
   if (kind !== 'change' || verb.startsWith('delete')) return false;
-  if (getEventOrigin(event).cluster === undefined)
-    return isUnchanged(event) || WORKLOAD_RESOURCES.has(resource);
+  if (getEventCluster(event).cluster === undefined)
+    return isNoOpWrite(event) || WORKLOAD_RESOURCES.has(resource);
   // Leader election renews a lease under whatever name the program's kubeconfig has.
   if (resource === 'leases' && verb === 'update') return user !== 'system:anonymous';
   return user.startsWith('system:') && !HUMAN_SYSTEM_USERS.has(user) && COMPONENT_RESOURCES.test(resource);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type RoutineStretch, recordStretches } from './routine-stretches.ts';
+import { cacheStretches, type RoutineStretch } from './routine-stretches.ts';
 
 function buildStretch(from: number, to: number, headBefore = `head ${from}`): RoutineStretch {
   const last = { kind: 'e', seq: to, storedAtNs: 1n, end: to, head: `head ${to}` } as const;
@@ -10,7 +10,7 @@ function buildStretch(from: number, to: number, headBefore = `head ${from}`): Ro
 /** Records each list of stretches in turn, and returns the ranges that are remembered. */
 function recordAndListRanges(...batches: RoutineStretch[][]): string[] | undefined {
   const cache = new Map<string, readonly RoutineStretch[]>();
-  for (const stretches of batches) recordStretches(cache, 'file', stretches);
+  for (const stretches of batches) cacheStretches(cache, 'file', stretches);
   return cache.get('file')?.map(({ from, to }) => `${from}-${to}`);
 }
 

@@ -63,7 +63,7 @@ export function appendStretch(stretches: RoutineStretch[], next: RoutineStretch)
  * Remembers stretches of a file.
  * @param newStretches must be in order and already merged by `appendStretch`
  */
-export function recordStretches(
+export function cacheStretches(
   cache: StretchCache,
   file: string,
   newStretches: readonly RoutineStretch[],
@@ -100,7 +100,7 @@ function insertStretch(
 }
 
 /** A view of one file's known stretches, used by a single search. */
-export type FileStretches = {
+export type FileStretchCache = {
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<RoutineStretch | undefined>;
   record(newStretches: readonly RoutineStretch[]): void;
@@ -109,7 +109,10 @@ export type FileStretches = {
 type Files = { log: string; journal: string };
 
 /** Returns undefined if the log is gone. The error is reported later, when its lines are read. */
-export async function openStretches(cache: StretchCache, files: Files): Promise<FileStretches | undefined> {
+export async function openFileStretchCache(
+  cache: StretchCache,
+  files: Files,
+): Promise<FileStretchCache | undefined> {
   const file = await readCacheKey(files.log).catch(ignoreUnreadableError);
   if (file === undefined) return undefined;
   let stretches = cache.get(file) ?? [];
@@ -126,7 +129,7 @@ export async function openStretches(cache: StretchCache, files: Files): Promise<
       cache.set(file, stretches);
       return undefined;
     },
-    record: (newStretches) => recordStretches(cache, file, newStretches),
+    record: (newStretches) => cacheStretches(cache, file, newStretches),
   };
 }
 

@@ -13,7 +13,7 @@ export function checkHeaderContinuity(
 }
 
 /** Checks a file's first record, which must report any change of stream or numbering since the previous file. */
-export function checkFirstRecord(
+export function checkUnreportedRenumbering(
   before: ChainPoint | undefined,
   header: JournalHeader,
   { kind }: JournalRecord,

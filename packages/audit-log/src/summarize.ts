@@ -1,27 +1,27 @@
 import { unescape as unescapePath } from 'node:querystring';
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import {
-  AUDIT_AUTHOR,
-  AUDIT_CAUSE,
-  AUDIT_CLUSTER,
-  AUDIT_COMMIT,
-  AUDIT_DRY_RUN,
-  AUDIT_EMERGENCY,
-  AUDIT_ENVIRONMENT,
-  AUDIT_MINION,
-  AUDIT_MOVE,
-  AUDIT_PROPOSAL,
-  AUDIT_REASON,
-  AUDIT_REPOSITORY,
-  AUDIT_RESTORED,
-  AUDIT_RESULT,
-  AUDIT_REVEALED_CLOCK,
-  AUDIT_REVEALED_FIELDS,
-  AUDIT_SUMMARY,
-  AUDIT_UNCHANGED,
   type AuditEntry,
+  CLUSTER_ANNOTATION,
+  COMMIT_ANNOTATION,
   clipText,
+  DRY_RUN_ANNOTATION,
+  EMERGENCY_ANNOTATION,
+  ENVIRONMENT_ANNOTATION,
+  ERROR_REASON_ANNOTATION,
   LIMITS,
+  MINION_ANNOTATION,
+  MOVE_ANNOTATIONS,
+  PROPOSAL_ANNOTATION,
+  PROPOSAL_AUTHOR_ANNOTATION,
+  REASON_ANNOTATION,
+  REPOSITORY_ANNOTATION,
+  RESTORED_ANNOTATION,
+  RESULT_ANNOTATION,
+  REVEALED_CLOCK_ANNOTATION,
+  REVEALED_FIELDS_ANNOTATION,
+  SUMMARY_ANNOTATION,
+  UNCHANGED_INVENTORY_ANNOTATION,
 } from '@colonnade/contracts';
 import type { ParsedEvent } from './parse-message.ts';
 
@@ -75,55 +75,56 @@ export function summarizeEvent(event: ParsedEvent): AuditEntry {
 }
 
 /** Names the Kubernetes cluster that sent the event, if one did. */
-export function getEventOrigin({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
-  const cluster = getStringField(annotations, AUDIT_CLUSTER);
+export function getEventCluster({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
+  const cluster = getStringField(annotations, CLUSTER_ANNOTATION);
   return cluster === '' ? {} : { cluster };
 }
 
-export function isUnchanged({ annotations }: ParsedEvent): boolean {
-  return getStringField(annotations, AUDIT_UNCHANGED) === 'true';
+export function isNoOpWrite({ annotations }: ParsedEvent): boolean {
+  return getStringField(annotations, UNCHANGED_INVENTORY_ANNOTATION) === 'true';
 }
 
 /** Returns the annotations that say what a write did and why. */
 export function getEventNotes({ annotations }: ParsedEvent): AuditEntry['notes'] {
-  const repository = getStringField(annotations, AUDIT_REPOSITORY);
-  const commit = getStringField(annotations, AUDIT_COMMIT);
+  const repository = getStringField(annotations, REPOSITORY_ANNOTATION);
+  const commit = getStringField(annotations, COMMIT_ANNOTATION);
   const summaryParts = [
     repository && `repository: ${repository}`,
     commit && `commit: ${commit.slice(0, COMMIT_CHARS)}`,
-    getStringField(annotations, AUDIT_SUMMARY),
+    getStringField(annotations, SUMMARY_ANNOTATION),
   ];
   return {
     summary: summaryParts.filter(Boolean).join(', '),
-    reason: getStringField(annotations, AUDIT_REASON),
-    minion: getStringField(annotations, AUDIT_MINION),
+    reason: getStringField(annotations, REASON_ANNOTATION),
+    minion: getStringField(annotations, MINION_ANNOTATION),
   };
 }
 
 /** Returns the outcome of a change, along with the other details in its record. */
 export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
   const { annotations } = event;
-  const proposal = getStringField(annotations, AUDIT_PROPOSAL);
-  const author = getStringField(annotations, AUDIT_AUTHOR);
+  const proposal = getStringField(annotations, PROPOSAL_ANNOTATION);
+  const author = getStringField(annotations, PROPOSAL_AUTHOR_ANNOTATION);
   // Records from before 0.4.0 have no result, but the status still tells a proposal from a write.
   const result =
-    getStringField(annotations, AUDIT_RESULT) || (proposal && getStatusCode(event) === 202 ? 'proposed' : '');
+    getStringField(annotations, RESULT_ANNOTATION) ||
+    (proposal && getStatusCode(event) === 202 ? 'proposed' : '');
   return { ...(result !== '' && { outcome: { result, proposal, author } }), facts: getEventFacts(event) };
 }
 
 function getEventFacts({ annotations }: ParsedEvent): AuditEntry['facts'] {
-  const environment = getStringField(annotations, AUDIT_ENVIRONMENT);
-  const cause = getStringField(annotations, AUDIT_CAUSE);
+  const environment = getStringField(annotations, ENVIRONMENT_ANNOTATION);
+  const cause = getStringField(annotations, ERROR_REASON_ANNOTATION);
   const getLocation = ({ pillarenv, name }: Record<'pillarenv' | 'name', string>) => ({
     pillarenv: getStringField(annotations, pillarenv),
     name: getStringField(annotations, name),
   });
-  const move = { from: getLocation(AUDIT_MOVE.from), to: getLocation(AUDIT_MOVE.to) };
+  const move = { from: getLocation(MOVE_ANNOTATIONS.from), to: getLocation(MOVE_ANNOTATIONS.to) };
   return {
     ...(environment !== '' && { environment }),
     ...(move.to.name !== '' && { move }),
-    ...(getStringField(annotations, AUDIT_RESTORED) === 'true' && { is_restore: true }),
-    ...(getStringField(annotations, AUDIT_EMERGENCY) === 'true' && { is_emergency: true }),
+    ...(getStringField(annotations, RESTORED_ANNOTATION) === 'true' && { is_restore: true }),
+    ...(getStringField(annotations, EMERGENCY_ANNOTATION) === 'true' && { is_emergency: true }),
     ...(cause !== '' && { cause }),
   };
 }
@@ -138,9 +139,9 @@ export function getEventPillarenv({ annotations }: ParsedEvent): string {
 export function getRevealDetails({ annotations }: ParsedEvent): {
   revealed?: { clock: number; fields?: string[] };
 } {
-  const clock = Number(getStringField(annotations, AUDIT_REVEALED_CLOCK));
+  const clock = Number(getStringField(annotations, REVEALED_CLOCK_ANNOTATION));
   if (!Number.isSafeInteger(clock) || clock < 1) return {};
-  const fields = getField(annotations, AUDIT_REVEALED_FIELDS);
+  const fields = getField(annotations, REVEALED_FIELDS_ANNOTATION);
   return { revealed: typeof fields === 'string' ? { clock, fields: fields.split(' ') } : { clock } };
 }
 
@@ -152,7 +153,7 @@ function classifyEvent(event: ParsedEvent): AuditEntry['kind'] {
   // A call between services over the bus is part of a request that has its own record.
   if (!getStringField(event, 'requestURI').startsWith('/')) return 'read';
   if (REVEAL_RESOURCES.has(getResource(event))) return 'reveal';
-  return isWrite && !getStringField(event.annotations, AUDIT_DRY_RUN) ? 'change' : 'read';
+  return isWrite && !getStringField(event.annotations, DRY_RUN_ANNOTATION) ? 'change' : 'read';
 }
 
 function getStatusCode({ responseStatus }: ParsedEvent): number {

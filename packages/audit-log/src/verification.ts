@@ -34,9 +34,9 @@ export type ChainViolation = {
 };
 
 /** A stream sequence number and the time of its record, in RFC 3339. */
-export type LogPoint = { seq: number; time: string };
+export type SequenceAndTime = { seq: number; time: string };
 
-export type LogVerification = {
+export type LogVerificationResult = {
   /** The number of lines that match the chain. */
   lines: number;
   anchors: number;
@@ -46,8 +46,8 @@ export type LogVerification = {
    * `begins` is the record just before the start of the log, and `ends` is its last record. Each is undefined if there
    * is no such record.
    */
-  begins: LogPoint | undefined;
-  ends: LogPoint | undefined;
+  begins: SequenceAndTime | undefined;
+  ends: SequenceAndTime | undefined;
   /**
    * Set if the log began after the stream's first record: `deleted` if audit-sink saw an earlier log disappear, or else
    * `elsewhere`, as on a host that replaced another.

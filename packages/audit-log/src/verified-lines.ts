@@ -1,6 +1,12 @@
 import { stat } from 'node:fs/promises';
-import { type LogPart, listReadableLogParts, openJournal, type RawLine, readRawLines } from './files.ts';
-import { computeNextHead, formatRecord, type JournalRecord } from './journal.ts';
+import {
+  type LogSegment,
+  listReadableLogSegments,
+  openJournal,
+  type RawLine,
+  readRawLines,
+} from './files.ts';
+import { computeNextChainHead, formatRecord, type JournalRecord } from './journal.ts';
 import type { RecordWithOffset } from './position.ts';
 import { checkNextLine } from './verify-part.ts';
 
@@ -13,7 +19,7 @@ export type SequenceRange = { from: number; to: number };
  */
 export type SkippedLines = { file: string; lines: number | undefined };
 
-type ReadablePart = LogPart & { log: string };
+type ReadablePart = LogSegment & { log: string };
 
 /**
  * Yields the lines of a file that match its journal, each with its record. Changed or added lines are skipped, and
@@ -49,7 +55,7 @@ export async function* readVerifiedLines(
       const match = await findLine(
         lines,
         pending,
-        (bytes) => computeNextHead(previousHead, record, bytes) === record.head,
+        (bytes) => computeNextChainHead(previousHead, record, bytes) === record.head,
       );
       unmatchedRecords = match.bytes === undefined ? unmatchedRecords + 1 : 0;
       skipped += match.skipped;
@@ -127,7 +133,7 @@ export async function compareWithJournal(
  */
 export async function findMissingSequences(logPath: string, range: SequenceRange): Promise<SequenceRange[]> {
   const coveredRanges: SequenceRange[] = [];
-  for (const { journal } of await listReadableLogParts(logPath)) {
+  for (const { journal } of await listReadableLogSegments(logPath)) {
     if (journal !== undefined) coveredRanges.push(...(await readCoveredRanges(journal)));
   }
   coveredRanges.sort((a, b) => a.from - b.from);

@@ -1,19 +1,24 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AnchorCheck } from './compare-anchors.ts';
-import { type LogPart, type RawLine, readRawLines, tryParseHeader } from './files.ts';
+import type { AnchorMatcher } from './compare-anchors.ts';
+import { type LogSegment, type RawLine, readRawLines, tryParseHeader } from './files.ts';
 import {
-  computeNextHead,
+  computeNextChainHead,
   type JournalHeader,
   type JournalRecord,
+  parseLogRemovalChainHead,
   parseRecord,
-  parseRemovalHead,
 } from './journal.ts';
-import { checkFirstRecord, checkHeaderContinuity, followsPrevious, isOpeningGap } from './sequence.ts';
-import type { ChainPoint, ChainViolation, LogVerification } from './verification.ts';
+import {
+  checkHeaderContinuity,
+  checkUnreportedRenumbering,
+  followsPrevious,
+  isOpeningGap,
+} from './sequence.ts';
+import type { ChainPoint, ChainViolation, LogVerificationResult } from './verification.ts';
 
 /** The state of a verification walk across the files of a log. */
-export type VerificationWalk = {
+export type VerificationWalkState = {
   /** Where the previous file ended. */
   previousEnd: ChainPoint | undefined;
   /** The start of the first file whose log exists. */
@@ -22,7 +27,7 @@ export type VerificationWalk = {
   firstMissing: { file: string; line: number; seq: number } | undefined;
   /** The chain heads named by removal records. The remaining log may legitimately begin at any of them. */
   removals: Set<string>;
-  anchorCheck: AnchorCheck;
+  anchorCheck: AnchorMatcher;
 };
 
 /** The walk's progress within one file. */
@@ -50,11 +55,11 @@ const MAX_POLLS = 60;
  * @param isActive true for the newest file, where a write may be in progress
  * @returns the point where the file ends, or undefined if there is a problem
  */
-export async function verifyPart(
-  part: LogPart,
+export async function verifySegment(
+  part: LogSegment,
   isActive: boolean,
-  walk: VerificationWalk,
-  result: LogVerification,
+  walk: VerificationWalkState,
+  result: LogVerificationResult,
 ): Promise<ChainPoint | undefined> {
   const { previousEnd } = walk;
   const fail = (what: ChainViolation['what'], line: number, seq: number, detail?: string): undefined => {
@@ -108,7 +113,7 @@ export async function verifyPart(
   return progress.last === undefined ? (previousEnd ?? progress.point) : progress.point;
 }
 
-type WalkedPart = LogPart & { journal: string; isActive: boolean };
+type WalkedPart = LogSegment & { journal: string; isActive: boolean };
 
 /**
  * Continues the walk to the end of the journal.
@@ -118,8 +123,8 @@ async function walkRecords(
   part: WalkedPart,
   header: JournalHeader,
   progress: PartProgress,
-  walk: VerificationWalk,
-  result: LogVerification,
+  walk: VerificationWalkState,
+  result: LogVerificationResult,
 ): Promise<ChainViolation['what'] | undefined> {
   const records = readRawLines(part.journal, progress.journalEnd);
   const lines = part.log === undefined ? undefined : readRawLines(part.log, progress.end);
@@ -150,8 +155,8 @@ async function verifyRecord(
   lines: AsyncGenerator<RawLine> | undefined,
   header: JournalHeader,
   progress: PartProgress,
-  walk: VerificationWalk,
-  result: LogVerification,
+  walk: VerificationWalkState,
+  result: LogVerificationResult,
 ): Promise<ChainViolation['what'] | undefined> {
   const { point, last } = progress;
   const previousSeq = point.seq;
@@ -163,13 +168,15 @@ async function verifyRecord(
   if (record.kind !== 's' && line === undefined && !acceptMissingLog(part, progress, walk))
     return 'file_missing';
   if (line !== undefined) result.lines += 1;
-  const numberingViolation = isFirstRecord ? checkFirstRecord(walk.previousEnd, header, record) : undefined;
+  const numberingViolation = isFirstRecord
+    ? checkUnreportedRenumbering(walk.previousEnd, header, record)
+    : undefined;
   if (numberingViolation !== undefined) return numberingViolation;
   const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
   if (!followsPrevious(previousSeq, last, record, text)) return 'sequence_jump';
   const skipsSequences = record.kind === 'g' && record.seq > previousSeq;
   if (skipsSequences) walk.anchorCheck.recordGap(point, record.seq);
-  const keptFrom = text === undefined ? undefined : parseRemovalHead(text);
+  const keptFrom = text === undefined ? undefined : parseLogRemovalChainHead(text);
   if (keptFrom !== undefined) walk.removals.add(keptFrom);
   if (isFirstRecord && isOpeningGap(header, record)) {
     walk.anchorCheck.recordStart(point);
@@ -194,7 +201,7 @@ async function verifyRecord(
 function acceptMissingLog(
   { name, isActive }: WalkedPart,
   { lineNumber, point }: PartProgress,
-  walk: VerificationWalk,
+  walk: VerificationWalkState,
 ): boolean {
   if (walk.logStart !== undefined || isActive) return false;
   walk.firstMissing ??= { file: name, line: lineNumber, seq: point.seq };
@@ -215,7 +222,7 @@ export async function checkNextLine(
   const next = await lines.next();
   if (next.done === true || !next.value.ended) return { what: 'line_missing' };
   const line = next.value.bytes;
-  if (computeNextHead(head, record, line) !== record.head) return { what: 'line_changed' };
+  if (computeNextChainHead(head, record, line) !== record.head) return { what: 'line_changed' };
   return record.end === end + line.length + 1 ? { line } : { what: 'journal_broken' };
 }
 
@@ -223,6 +230,6 @@ export async function checkNextLine(
  * Whether a log without a journal is a problem. An empty one is not, because the sink creates each log just before its
  * journal.
  */
-async function needsJournal({ log }: LogPart): Promise<boolean> {
+async function needsJournal({ log }: LogSegment): Promise<boolean> {
   return log !== undefined && (await stat(log)).size > 0;
 }

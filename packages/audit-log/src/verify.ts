@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AuditAnchor } from '@colonnade/contracts';
-import { createAnchorCheck } from './compare-anchors.ts';
-import { isUnreadableFileError, type LogPart, listLogParts } from './files.ts';
+import { createAnchorMatcher } from './compare-anchors.ts';
+import { isUnreadableFileError, type LogSegment, listLogSegments } from './files.ts';
 import { CHAIN_START } from './journal.ts';
-import type { ChainPoint, ChainViolation, LogPoint, LogVerification } from './verification.ts';
-import { type VerificationWalk, verifyPart } from './verify-part.ts';
+import type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
+import { type VerificationWalkState, verifySegment } from './verify-part.ts';
 
 /** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
 const MAX_ATTEMPTS = 5;
@@ -20,30 +20,33 @@ const RETRY_DELAY_MS = 100;
  * @returns the results up to the first problem
  * @throws ColonnadeError `not_found` if the directory does not exist
  */
-export async function verifyLog(logPath: string, anchors: readonly AuditAnchor[]): Promise<LogVerification> {
+export async function verifyLog(
+  logPath: string,
+  anchors: readonly AuditAnchor[],
+): Promise<LogVerificationResult> {
   for (let attempt = 1; ; attempt += 1) {
-    const parts = await listLogParts(logPath);
+    const parts = await listLogSegments(logPath);
     const result = await walkParts(logPath, parts, anchors);
     if (result.fault === undefined || attempt === MAX_ATTEMPTS) return result;
     await sleep(RETRY_DELAY_MS);
-    if (JSON.stringify(await listLogParts(logPath)) === JSON.stringify(parts)) return result;
+    if (JSON.stringify(await listLogSegments(logPath)) === JSON.stringify(parts)) return result;
   }
 }
 
 async function walkParts(
   logPath: string,
-  parts: readonly LogPart[],
+  parts: readonly LogSegment[],
   anchors: readonly AuditAnchor[],
-): Promise<LogVerification> {
-  const anchorCheck = createAnchorCheck(anchors);
-  const walk: VerificationWalk = {
+): Promise<LogVerificationResult> {
+  const anchorCheck = createAnchorMatcher(anchors);
+  const walk: VerificationWalkState = {
     previousEnd: undefined,
     logStart: undefined,
     firstMissing: undefined,
     removals: new Set(),
     anchorCheck,
   };
-  const result: LogVerification = {
+  const result: LogVerificationResult = {
     lines: 0,
     anchors: 0,
     olderAnchors: 0,
@@ -54,7 +57,7 @@ async function walkParts(
   };
   for (const part of parts) {
     try {
-      walk.previousEnd = await verifyPart(part, part === parts.at(-1), walk, result);
+      walk.previousEnd = await verifySegment(part, part === parts.at(-1), walk, result);
     } catch (error) {
       if (!isUnreadableFileError(error)) throw error;
       result.fault = { file: part.name, line: 0, seq: walk.previousEnd?.seq ?? 0, what: 'file_unreadable' };
@@ -70,7 +73,11 @@ async function walkParts(
 }
 
 /** Checks that the sink itself removed the missing oldest files, and recorded that in the files that are kept. */
-function checkLogStart({ logStart, firstMissing, removals }: VerificationWalk): ChainViolation | undefined {
+function checkLogStart({
+  logStart,
+  firstMissing,
+  removals,
+}: VerificationWalkState): ChainViolation | undefined {
   if (logStart !== undefined && (logStart.head === CHAIN_START || removals.has(logStart.head)))
     return undefined;
   if (firstMissing !== undefined) return { ...firstMissing, what: 'file_missing' };
@@ -79,7 +86,7 @@ function checkLogStart({ logStart, firstMissing, removals }: VerificationWalk): 
   return { file: logStart.file, line: 0, seq: logStart.seq, what: 'beginning_missing', detail };
 }
 
-function toLogPoint(point: ChainPoint | undefined): LogPoint | undefined {
+function toLogPoint(point: ChainPoint | undefined): SequenceAndTime | undefined {
   if (point === undefined) return undefined;
   return { seq: point.seq, time: new Date(Number(point.storedAtNs / 1_000_000n)).toISOString() };
 }

@@ -2,5 +2,5 @@ export { type SizeLimits, splitIntoBatches, truncateToLimit, type WebhookEvent }
 export { readKubeconfig } from './kubeconfig.ts';
 export { createThrottle } from './pacing.ts';
 export { createReloadingWebhookClient, type ReloadingWebhookClient } from './reloading-client.ts';
-export { createListSender, type SendList, type SendOptions } from './send.ts';
+export { createEventListSender, type EventListSender, type SendOptions } from './send.ts';
 export { truncateEvent } from './truncate.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { createListSender } from './send.ts';
+import { createEventListSender } from './send.ts';
 
 /** Decides the status of a request from its events and its number, which starts at 1. */
 type Receiver = (ids: readonly string[], request: number) => number;
@@ -12,7 +12,7 @@ function connect(receive: Receiver) {
   const failures: string[] = [];
   const abortController = new AbortController();
   let requests = 0;
-  const sendList = createListSender({
+  const sendList = createEventListSender({
     async post(body) {
       const ids: string[] = JSON.parse(Buffer.from(body).toString()).items;
       requests += 1;

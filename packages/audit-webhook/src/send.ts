@@ -12,7 +12,7 @@ export type SendResult<T extends WebhookEvent> = { refused: { item: T; status: n
  * Sends a list until it is delivered. A rejected list is split in half repeatedly to isolate the offending events.
  * @throws ColonnadeError `unavailable` if the signal aborts first
  */
-export type SendList = <T extends WebhookEvent>(
+export type EventListSender = <T extends WebhookEvent>(
   items: readonly T[],
   signal: AbortSignal,
 ) => Promise<SendResult<T>>;
@@ -55,7 +55,7 @@ type SendHistory = {
 type Sender = { options: SendOptions; history: SendHistory };
 
 /** Creates the function that sends lists to one webhook, one list at a time. */
-export function createListSender(baseOptions: SendOptions): SendList {
+export function createEventListSender(baseOptions: SendOptions): EventListSender {
   const history: SendHistory = { lastDelivered: undefined, consecutiveRejections: 0, failures: 0 };
   const options: SendOptions = {
     ...baseOptions,

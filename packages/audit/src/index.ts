@@ -8,19 +8,19 @@ export {
 export { type AuditBacklog, type AuditBacklogOptions, createAuditBacklog } from './event/backlog.ts';
 export { formatMicroTime } from './event/build-event.ts';
 export {
-  beginMergeRecord,
+  beginMergeAuditSpan,
   buildMergeAuditRequest,
   MAX_PILLARENV_CHARS,
-  type MergeRecord,
+  type MergeAuditSpan,
 } from './event/merge-record.ts';
 export type { AuditOutcome, AuditRequest, AuditUser } from './event/request.ts';
-export { buildPillarRef, type PillarRefFields, toAuditAttributes } from './event/request.ts';
+export { buildPillarObjectRef, type PillarObjectRefFields, toAuditAttributes } from './event/request.ts';
 export { type AuditTelemetry, createAuditTelemetry } from './event/telemetry.ts';
 export * from './http/index.ts';
 export {
+  type AuditorHandle,
   auditPolicySettings,
   auditSettings,
-  type OpenAuditor,
   type OpenAuditorOptions,
   openAuditor,
 } from './open-auditor.ts';

@@ -12,7 +12,7 @@ import {
 import { type AuditRecorder, createAuditor } from './event/auditor.ts';
 import { type AuditTelemetry, createAuditTelemetry } from './event/telemetry.ts';
 import { AUDIT_MODES } from './http/record.ts';
-import { openPolicySource } from './policy/source.ts';
+import { openReloadingPolicy } from './policy/source.ts';
 
 /** The settings of every service that writes audit records. */
 export const auditPolicySettings = {
@@ -42,13 +42,13 @@ export type OpenAuditorOptions = {
 };
 
 /** A service's auditor, set up with its name, its policy file and the shared metrics. */
-export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; auditTelemetry: AuditTelemetry };
+export type AuditorHandle = AsyncDisposable & { auditor: AuditRecorder; auditTelemetry: AuditTelemetry };
 
 /** @throws ColonnadeError `misconfigured` if the policy file is missing or invalid */
-export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
+export function openAuditor(options: OpenAuditorOptions): AuditorHandle {
   const { bus, service, config, logger, metrics } = options;
   const auditTelemetry = createAuditTelemetry(logger, metrics);
-  const policy = openPolicySource({
+  const policy = openReloadingPolicy({
     file: config.auditPolicyFile,
     strict: config.auditStrictPolicy,
     telemetry: auditTelemetry,

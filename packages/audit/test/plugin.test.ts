@@ -21,7 +21,7 @@ import {
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { FastifyInstance } from 'fastify';
-import { openPolicySource } from '../src/index.ts';
+import { openReloadingPolicy } from '../src/index.ts';
 
 let bus: RealBus;
 let api: Bus;
@@ -189,7 +189,7 @@ describe('a request', () => {
         rename(`${file}.new`, file),
       );
     await write('- level: Metadata');
-    await using policy = openPolicySource({
+    await using policy = openReloadingPolicy({
       file,
       strict: true,
       telemetry: createRecordingTelemetry().telemetry,

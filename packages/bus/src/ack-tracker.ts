@@ -9,7 +9,7 @@ import { isTimeout } from './wire-error.ts';
 const MIN_TIMEOUT_MS = 1000;
 
 /** Tracks the streams that leave this connection's messages unacknowledged. */
-export function createAckTracker(connection: NatsConnection) {
+export function createPublishAckTracker(connection: NatsConnection) {
   const unacknowledged = new Map<string | undefined, { sentAtMs: number; session: string }>();
   const getSessionId = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
   return {

@@ -1,5 +1,5 @@
 import type { BusUser } from '@colonnade/contracts';
-import type { Flows } from '@colonnade/service-kit/flow';
+import type { FlowHealthRegistry } from '@colonnade/service-kit/flow';
 import { type Bus, connectBus } from './bus.ts';
 import type { BusLogger } from './logger.ts';
 
@@ -22,7 +22,7 @@ export async function connectService(
   user: BusUser,
   config: BusConfig,
   logger: BusLogger,
-  flows?: Flows,
+  flows?: FlowHealthRegistry,
 ): Promise<Bus> {
   const bus = await connectBus({
     servers: config.natsUrl,

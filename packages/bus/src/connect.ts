@@ -1,13 +1,13 @@
 import { hostname } from 'node:os';
 import { type BusUser, ColonnadeError, inboxPrefix } from '@colonnade/contracts';
-import type { Flows } from '@colonnade/service-kit/flow';
+import type { FlowHealthRegistry } from '@colonnade/service-kit/flow';
 import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { createAuthenticator } from './nkey.ts';
 import { PING_SETTINGS } from './ping-settings.ts';
-import { withIdentityCheck } from './server-identity.ts';
-import { orderServers, parseServer } from './server-order.ts';
+import { withTlsHostnameCheck } from './server-identity.ts';
+import { orderServersLocalFirst, parseServerUrl } from './server-order.ts';
 
 export type BusOptions = {
   /** A comma-separated list of `nats://host:port` addresses. Remote hosts require TLS. */
@@ -30,7 +30,7 @@ export type BusOptions = {
   timeoutMs?: number;
   logger: BusLogger;
   /** The process's flows. The bus adds one for each consumer, and includes them all in the vitals. */
-  flows?: Flows | undefined;
+  flows?: FlowHealthRegistry | undefined;
   /** Called when the connection closes permanently, unless the bus was disposed of. */
   onClosed?: (error: ColonnadeError) => void;
 };
@@ -61,7 +61,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   let hasSentLogin = false;
   try {
     return await connect({
-      servers: orderServers(servers, options.hostName ?? hostname()),
+      servers: orderServersLocalFirst(servers, options.hostName ?? hostname()),
       noRandomize: true,
       authenticator(nonce) {
         hasSentLogin = true;
@@ -126,7 +126,7 @@ function buildTlsOptions(servers: readonly string[], options: BusOptions) {
   const { caFile, logger } = options;
   const certificate = resolveClientCertificate(options);
   if (caFile === undefined && certificate === undefined && servers.every(isOnThisHost)) return {};
-  return { tls: withIdentityCheck({ ...(caFile !== undefined && { caFile }), ...certificate }, logger) };
+  return { tls: withTlsHostnameCheck({ ...(caFile !== undefined && { caFile }), ...certificate }, logger) };
 }
 
 /** @throws ColonnadeError `misconfigured` */
@@ -145,7 +145,7 @@ function describeCertificateSettings(user: BusUser): string {
 }
 
 function isOnThisHost(server: string): boolean {
-  const url = parseServer(server);
+  const url = parseServerUrl(server);
   return url?.protocol === 'nats:' && /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/u.test(url.hostname);
 }
 

@@ -1,10 +1,16 @@
 import { type ConsumerDefinition, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import { computeBackoffMs } from '@colonnade/service-kit/backoff';
-import type { Flow } from '@colonnade/service-kit/flow';
+import type { FlowHealthRecorder } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { ACK, buildNakBody, CONSUMER_BACKOFF, type ConsumeOptions, readConsumerInfo } from './consume.ts';
-import { createLanes, type LaneOptions, type Lanes } from './lanes.ts';
+import {
+  ACK_BODY,
+  buildNakBody,
+  CONSUMER_BACKOFF,
+  type ConsumeOptions,
+  readConsumerInfo,
+} from './consume.ts';
+import { createLaneScheduler, type LaneScheduler, type LaneSchedulerOptions } from './lanes.ts';
 import { type Delivery, openPullReader, type PullReader } from './pull.ts';
 
 /** The steps before a message is acknowledged. Both must be safe to repeat. */
@@ -15,7 +21,7 @@ export type MessageTask = {
   finish?(): Promise<void>;
 };
 
-export type WindowOptions = Pick<LaneOptions, 'getConcurrency'> &
+export type SlidingWindowOptions = Pick<LaneSchedulerOptions, 'getConcurrency'> &
   Pick<ConsumeOptions, 'onFailure'> & {
     /** Returns a task for each message, in the same order. */
     plan(batch: readonly Delivery[]): Promise<readonly MessageTask[]>;
@@ -33,9 +39,9 @@ const ORPHAN_PULL_MS = 250;
 export async function consumeWindow(
   connection: NatsConnection,
   consumer: ConsumerDefinition,
-  options: WindowOptions,
+  options: SlidingWindowOptions,
   signal: AbortSignal,
-  flow: Flow | undefined,
+  flow: FlowHealthRecorder | undefined,
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
@@ -43,7 +49,7 @@ export async function consumeWindow(
     options.onFailure(toColonnadeError(error), attempt);
     return computeBackoffMs(attempt, CONSUMER_BACKOFF);
   };
-  const lanes = createLanes({ getConcurrency: options.getConcurrency, onFailure }, signal);
+  const lanes = createLaneScheduler({ getConcurrency: options.getConcurrency, onFailure }, signal);
   const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recordRecovery() });
   /** Messages stay here until they are planned, so that a failure loses none. */
   const batch: Delivery[] = [];
@@ -94,7 +100,7 @@ async function collectOrphanedMessages(
 /** Holds each message until its task has ended, and then answers the server. */
 function createWindow(
   reader: PullReader,
-  lanes: Lanes,
+  lanes: LaneScheduler,
   { onFailure, onDone }: { onFailure(error: unknown, attempt: number): number; onDone(): void },
 ) {
   const inFlight = new Set<string>();
@@ -103,7 +109,7 @@ function createWindow(
     if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run))) return;
     try {
       await finish?.();
-      reader.reply([delivery], ACK);
+      reader.reply([delivery], ACK_BODY);
       onDone();
     } catch (error) {
       reader.reply([delivery], buildNakBody(onFailure(error, delivery.tries)));

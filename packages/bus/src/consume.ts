@@ -1,6 +1,6 @@
 import { ColonnadeError, type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
-import type { Flow } from '@colonnade/service-kit/flow';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import type { FlowHealthRecorder } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -19,7 +19,7 @@ export type MessageVerdict =
   | { kind: 'later'; delayMs: number }
   | { kind: 'retry'; error: unknown };
 
-export const DONE: MessageVerdict = { kind: 'done' };
+export const DONE_VERDICT: MessageVerdict = { kind: 'done' };
 
 export type ConsumerState = {
   /** Every message up to this sequence number is acknowledged. */
@@ -54,8 +54,8 @@ export type ConsumeOptions = {
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
 
-export const CONSUMER_BACKOFF: Backoff = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
-export const ACK = Buffer.from('+ACK');
+export const CONSUMER_BACKOFF: BackoffOptions = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
+export const ACK_BODY = Buffer.from('+ACK');
 const TERM = Buffer.from('+TERM');
 
 /**
@@ -67,7 +67,7 @@ export async function consume(
   consumer: ConsumerDefinition,
   options: ConsumeOptions,
   signal: AbortSignal,
-  flow: Flow | undefined,
+  flow: FlowHealthRecorder | undefined,
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   let failures = 0;
@@ -183,9 +183,9 @@ async function acknowledge(
   const last = done.at(-1);
   if (last === undefined) return;
   if (consumer.ack === 'all') reader.release(done.slice(0, -1));
-  else reader.reply(done.slice(0, -1), ACK);
-  if (confirm) await reader.replyAndWait(last, ACK);
-  else reader.reply([last], ACK);
+  else reader.reply(done.slice(0, -1), ACK_BODY);
+  if (confirm) await reader.replyAndWait(last, ACK_BODY);
+  else reader.reply([last], ACK_BODY);
 }
 
 export function buildNakBody(delayMs: number): Uint8Array {

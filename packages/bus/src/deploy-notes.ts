@@ -5,7 +5,7 @@ import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { z } from 'zod';
 import { undefinedIfNotFound } from './not-found.ts';
-import { requireOwnStream } from './ownership.ts';
+import { requireColonnadeStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
 const BACKUP_KEY = 'colonnade.last-backup';
@@ -16,24 +16,24 @@ const SERVERS_KEY = 'colonnade.nats-servers';
 const NEVER = 'never';
 
 const zMinimums = z.record(z.string(), int({ min: 0 }));
-const zPlacement = z.array(z.object({ service: z.string(), host: z.string() }));
+const zProcessPlacement = z.array(z.object({ service: z.string(), host: z.string() }));
 
 /**
  * One entry for each service process. The audit-sink that writes the primary log is listed before the one that writes
  * the copy.
  */
-export type Placement = z.infer<typeof zPlacement>;
+export type ProcessPlacement = z.infer<typeof zProcessPlacement>;
 
 /** `sinceMs` is the time of the last backup, or of the installation if there is no backup yet. */
 export type LastBackup = { exists: boolean; sinceMs: number };
 
-export type DeployNotes = {
+export type DeployMetadata = {
   /** The time of a backup, as RFC 3339 in UTC. Ignored if a later backup is already recorded. */
   backupAt?: string | undefined;
   /** The certificates that no service can report on. This replaces the recorded list. */
   certificates?: Vitals['certificates'];
   /** Replaces the recorded placement. */
-  placement?: Placement;
+  placement?: ProcessPlacement;
   /** The fewest processes that each service should have, where there is no placement. */
   minimums?: Record<string, number>;
   /** The names of the NATS servers. */
@@ -47,17 +47,17 @@ export type DeployNotes = {
  */
 export async function writeDeployNotes(
   connection: NatsConnection,
-  { backupAt, certificates, placement, minimums, servers }: DeployNotes,
+  { backupAt, certificates, placement, minimums, servers }: DeployMetadata,
 ): Promise<void> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
-  const { metadata = {} } = requireOwnStream(await streams.info(AUDIT_ANCHOR_STREAM)).config;
+  const { metadata = {} } = requireColonnadeStream(await streams.info(AUDIT_ANCHOR_STREAM)).config;
   const backupTimes = [metadata[BACKUP_KEY], backupAt].filter(
     (backupTime) => backupTime !== undefined && backupTime !== NEVER,
   );
   const notes = {
     [BACKUP_KEY]: backupTimes.sort().at(-1) ?? NEVER,
     ...(certificates && { [CERTIFICATES_KEY]: encodeOrdered(zVitals.shape.certificates, certificates) }),
-    ...(placement && { [PLACEMENT_KEY]: encodeOrdered(zPlacement, placement) }),
+    ...(placement && { [PLACEMENT_KEY]: encodeOrdered(zProcessPlacement, placement) }),
     ...(minimums && { [MINIMUMS_KEY]: encodeOrdered(zMinimums, minimums) }),
     ...(servers && { [SERVERS_KEY]: servers.join(' ') }),
   };
@@ -69,10 +69,10 @@ export async function writeDeployNotes(
  * `lastBackup` is undefined if the installation does not expect backups.
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export async function readDeployNotes(connection: NatsConnection): Promise<{
+export async function readDeployMetadata(connection: NatsConnection): Promise<{
   lastBackup: LastBackup | undefined;
   certificates: Vitals['certificates'];
-  placement: Placement;
+  placement: ProcessPlacement;
   minimums: Record<string, number>;
 }> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
@@ -88,7 +88,7 @@ export async function readDeployNotes(connection: NatsConnection): Promise<{
   } = info?.config.metadata ?? {};
   const lists = {
     certificates: decode(zVitals.shape.certificates, certificatesJson),
-    placement: decode(zPlacement, placementJson),
+    placement: decode(zProcessPlacement, placementJson),
     minimums: decode(zMinimums, minimumsJson),
   };
   if (info === undefined || backupTime === undefined) return { lastBackup: undefined, ...lists };

@@ -21,7 +21,7 @@ const RETRY_DELAY_MS = 100;
  * case a standby is taking over. After five seconds without a responder, requests fail immediately so that an outage
  * does not hold up other work.
  */
-export function createHandoverRetry(): <T>(send: () => Promise<T>, call: CallContext) => Promise<T> {
+export function createLeaderHandoverRetry(): <T>(send: () => Promise<T>, call: CallContext) => Promise<T> {
   let firstMissMs = 0;
   let lastMissMs = Number.NEGATIVE_INFINITY;
   const recordMiss = (): void => {

@@ -3,13 +3,13 @@ export { type Bus, connectBus } from './bus.ts';
 export { createBusFitnessChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
-export { type ConsumeOptions, type ConsumerState, DONE, type MessageVerdict } from './consume.ts';
+export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
-export type { Placement } from './deploy-notes.ts';
+export type { ProcessPlacement } from './deploy-notes.ts';
 export type { BucketEntry, NewEntry } from './entries.ts';
-export type { ExchangeClient, Publication } from './exchange/clients.ts';
-export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
-export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
+export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
+export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
+export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';
 export type { InboxEvent } from './exchange/inbox.ts';
 export { deriveExchangeSecret, deriveExchangeUserKey } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
@@ -22,7 +22,7 @@ export {
   type StreamStatus,
 } from './inspect.ts';
 export type { BusLogger } from './logger.ts';
-export { isOverMaxPayload } from './max-payload.ts';
+export { isMaxPayloadError } from './max-payload.ts';
 export {
   type NatsConfigOptions,
   renderNatsConfig,
@@ -33,18 +33,18 @@ export {
 export { createUserNkey, getPublicKeys, parseUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
 export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './ping-settings.ts';
-export type { StreamChange } from './provision.ts';
+export type { StreamConfigChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
 export {
-  ORIGINAL_CREATED_KEY,
+  ORIGINAL_CREATION_TIME_KEY,
   type StoredMessage,
   type StreamBounds,
-  type StreamSize,
+  type StreamBoundsAndSize,
 } from './read-stream.ts';
 export { findNatsVersionProblem } from './requirements/server.ts';
-export { createRoute, type Route, type RunningBusService, type ServiceDescription } from './serve.ts';
-export { withIdentityCheck } from './server-identity.ts';
+export { type BusRoute, type BusServiceOptions, createBusRoute, type RunningBusService } from './serve.ts';
+export { withTlsHostnameCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
 export { collectVitals } from './vitals.ts';

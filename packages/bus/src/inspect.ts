@@ -22,12 +22,12 @@ import type { z } from 'zod';
 import { findStalledStreams } from './ack-tracker.ts';
 import { type Capability, listCapabilities } from './capabilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
-import { findServerNames, readDeployNotes } from './deploy-notes.ts';
+import { findServerNames, readDeployMetadata } from './deploy-notes.ts';
 import { isNotFound } from './not-found.ts';
-import { isOwnStream, requireOwnStream } from './ownership.ts';
+import { isColonnadeStream, requireColonnadeStream } from './ownership.ts';
 import { findUnreachableReplicas } from './replicas.ts';
 import { callEndpoint } from './request.ts';
-import { createReplyKeys } from './sealed-reply.ts';
+import { createReplyCipher } from './sealed-reply.ts';
 import { collectVitals } from './vitals.ts';
 import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
@@ -103,7 +103,7 @@ export type Inspector = AsyncDisposable & {
   listStreams(): Promise<StreamStatus[]>;
   listConsumers(): Promise<ConsumerLag[]>;
   /** Takes the snapshot that the health checks read. */
-  survey(): Promise<BusSurvey>;
+  survey(): Promise<BusSnapshot>;
   readAnchors(): Promise<AuditAnchor[]>;
   /**
    * Calls an endpoint that the operator has access to.
@@ -146,10 +146,10 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     },
     listStreams: () => listStreams(connection, timeoutMs),
     listConsumers: () => listConsumers(connection, timeoutMs),
-    survey: () => surveyBus(connection),
+    survey: () => takeBusSnapshot(connection),
     readAnchors: () => readAnchors(connection),
     request: (endpoint, message, call) =>
-      callEndpoint(connection, endpoint, message, call, createReplyKeys()),
+      callEndpoint(connection, endpoint, message, call, createReplyCipher()),
     readDeadLetters: (stream) => readDeadLetters(connection, stream),
     [Symbol.asyncDispose]: () => connection.close(),
   };
@@ -160,7 +160,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
  * answer but a stream does not, as during an election, `storageFailure` says why and the lists from JetStream may be empty.
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export async function surveyBus(connection: NatsConnection) {
+export async function takeBusSnapshot(connection: NatsConnection) {
   const errors: ColonnadeError[] = [];
   const withFallback = <T>(promise: Promise<T>, fallback: NoInfer<T>) =>
     promise.catch((error: unknown) => {
@@ -173,7 +173,7 @@ export async function surveyBus(connection: NatsConnection) {
     collectTimedVitals(connection),
     withFallback(listStreams(connection), []),
     withFallback(listConsumers(connection), []),
-    withFallback(readDeployNotes(connection), {
+    withFallback(readDeployMetadata(connection), {
       lastBackup: undefined,
       certificates: [],
       placement: [],
@@ -199,7 +199,7 @@ export async function surveyBus(connection: NatsConnection) {
   return { services, ...bestVitals, streams, consumers, notes, storageFailure: firstError?.message };
 }
 
-export type BusSurvey = Awaited<ReturnType<typeof surveyBus>>;
+export type BusSnapshot = Awaited<ReturnType<typeof takeBusSnapshot>>;
 
 async function collectTimedVitals(connection: NatsConnection) {
   const startMs = performance.now();
@@ -254,7 +254,7 @@ async function listStreams(
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const requests = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
   const infos = (await Promise.all(requests)).flatMap((info) =>
-    info && isOwnStream(info.config) ? [info] : [],
+    info && isColonnadeStream(info.config) ? [info] : [],
   );
   const servers = findServerNames(infos);
   return infos.map((info) => {
@@ -338,7 +338,7 @@ async function* readStream(connection: NatsConnection, stream: string): AsyncGen
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const info = await manager.streams.info(stream).catch(ignoreNotFound(stream));
   if (info === undefined) return;
-  const { first_seq: first, last_seq: last } = requireOwnStream(info).state;
+  const { first_seq: first, last_seq: last } = requireColonnadeStream(info).state;
   for (let from = Math.max(first, 1); from <= last; from += READ_CONCURRENCY) {
     const until = Math.min(last, from + READ_CONCURRENCY - 1);
     const seqs = Array.from({ length: until - from + 1 }, (_, i) => from + i);

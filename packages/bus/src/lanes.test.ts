@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLanes } from './lanes.ts';
+import { createLaneScheduler } from './lanes.ts';
 
 test('failed work keeps its place in its lane, while other lanes use its slot', async () => {
-  const lanes = createLanes({ getConcurrency: () => 1, onFailure: () => 1 }, new AbortController().signal);
+  const lanes = createLaneScheduler(
+    { getConcurrency: () => 1, onFailure: () => 1 },
+    new AbortController().signal,
+  );
   const started: string[] = [];
   const run = (name: string) => lanes.run(name.charAt(0), async () => assert.ok(started.push(name) > 1));
   await Promise.all(['a1', 'a2', 'b1'].map(run));
@@ -12,7 +15,7 @@ test('failed work keeps its place in its lane, while other lanes use its slot', 
 
 test('stopping lets running work finish, and starts no more', async () => {
   const stop = new AbortController();
-  const lanes = createLanes({ getConcurrency: () => 1, onFailure: () => 1 }, stop.signal);
+  const lanes = createLaneScheduler({ getConcurrency: () => 1, onFailure: () => 1 }, stop.signal);
   const runs = ['a', 'a', 'b'].map((lane) => lanes.run(lane, async () => {}));
   stop.abort();
   assert.deepEqual(await Promise.all(runs), [true, false, false]);

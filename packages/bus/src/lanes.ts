@@ -1,13 +1,13 @@
 import { pause } from '@colonnade/service-kit/scheduling';
 
-export type LaneOptions = {
+export type LaneSchedulerOptions = {
   /** Returns how many lanes may be running now. */
   getConcurrency(): number;
   /** Reports a failed attempt, and returns the milliseconds until the next one. */
   onFailure(error: unknown, attempt: number, tookMs: number): number;
 };
 
-export type Lanes = {
+export type LaneScheduler = {
   /**
    * Runs work after all earlier work in its lane, and repeats it until it succeeds.
    * @returns false if the lanes were stopped first
@@ -18,7 +18,10 @@ export type Lanes = {
 type Entry = { lane: string; work(): Promise<void>; attempt: number; settle(hasRun: boolean): void };
 
 /** Runs lanes concurrently, oldest work first. A lane that waits for a retry leaves its slot to the others. */
-export function createLanes({ getConcurrency, onFailure }: LaneOptions, signal: AbortSignal): Lanes {
+export function createLaneScheduler(
+  { getConcurrency, onFailure }: LaneSchedulerOptions,
+  signal: AbortSignal,
+): LaneScheduler {
   const entries = new Set<Entry>();
   const busy = new Set<string>();
   let running = 0;

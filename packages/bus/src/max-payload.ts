@@ -10,7 +10,7 @@ export const describeMaxPayloadFix = (bytes: number): string =>
  * Explains an error if its cause is that the server accepts smaller messages than Colonnade sends.
  * @param code writers to streams use `bus_unavailable`, so that they keep the message until the limit is raised
  */
-export function explainMaxPayload(
+export function toMaxPayloadError(
   { info }: NatsConnection,
   error: unknown,
   label: string,
@@ -27,7 +27,7 @@ export function explainMaxPayload(
   });
 }
 
-/** Recognizes an error from `explainMaxPayload` by its message, because it may come from another service. */
-export function isOverMaxPayload({ message }: ColonnadeError): boolean {
+/** Recognizes an error from `toMaxPayloadError` by its message, because it may come from another service. */
+export function isMaxPayloadError({ message }: ColonnadeError): boolean {
   return message.includes(OVER_LIMIT_PHRASE);
 }

@@ -7,25 +7,25 @@ import { isNotFound } from './not-found.ts';
 import { getStreamSubjects } from './streams.ts';
 import { isNotPermitted } from './wire-error.ts';
 
-export const OWN_ACCOUNT_ADVICE = 'give Colonnade a NATS account of its own';
+export const DEDICATED_ACCOUNT_ADVICE = 'give Colonnade a NATS account of its own';
 
 /**
  * Whether Colonnade created a stream on the bus. Every release has used the same subjects and set `deny_delete`, which
  * cannot be turned off. So a stream is still recognized after someone has added a subject to it.
  */
-export function isOwnStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
+export function isColonnadeStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
   const ownSubjects = subjects.filter((subject) => getStreamSubjects(name).includes(subject));
   return ownSubjects.length > 0 && (ownSubjects.length === subjects.length || deny_delete);
 }
 
 export function describeForeignStream({ name, subjects = [] }: StreamConfig): string {
   const stores = subjects.length > 0 ? `it stores ${subjects.join(', ')}` : 'it copies other streams';
-  return `the stream ${name} belongs to another application (${stores}): ${OWN_ACCOUNT_ADVICE}`;
+  return `the stream ${name} belongs to another application (${stores}): ${DEDICATED_ACCOUNT_ADVICE}`;
 }
 
 /** @throws ColonnadeError `misconfigured` */
-export function requireOwnStream(info: StreamInfo): StreamInfo {
-  if (isOwnStream(info.config)) return info;
+export function requireColonnadeStream(info: StreamInfo): StreamInfo {
+  if (isColonnadeStream(info.config)) return info;
   throw new ColonnadeError('misconfigured', describeForeignStream(info.config));
 }
 
@@ -33,7 +33,7 @@ export function requireOwnStream(info: StreamInfo): StreamInfo {
  * Returns the check that a reader runs before each pull. It stops asking once it has recognized the stream, or if the
  * permissions of an earlier release don't let it ask. It throws ColonnadeError `misconfigured` or `bus_unavailable`.
  */
-export function createOwnerCheck(
+export function createStreamOwnerCheck(
   connection: NatsConnection,
   stream: string,
 ): (signal: AbortSignal) => Promise<void> {
@@ -41,7 +41,7 @@ export function createOwnerCheck(
   const checkOwner = async () => {
     try {
       const { streams } = await jetstreamManager(connection, { checkAPI: false });
-      requireOwnStream(await streams.info(stream));
+      requireColonnadeStream(await streams.info(stream));
     } catch (cause) {
       if (cause instanceof ColonnadeError) throw cause;
       // The pull reports a missing stream.

@@ -1,5 +1,5 @@
 import {
-  ALL_PEERS,
+  ALL_PEERS_RECIPIENT,
   decode,
   encodeOrdered,
   type PeerChannel,
@@ -34,7 +34,9 @@ export function openPeerChannel(
         }
       };
       const subscribe = () =>
-        [ALL_PEERS, id].map((recipient) => connection.subscribe(peerSubject('*', recipient), { callback }));
+        [ALL_PEERS_RECIPIENT, id].map((recipient) =>
+          connection.subscribe(peerSubject('*', recipient), { callback }),
+        );
       const unsubscribe = (): void => {
         for (const subscription of subscriptions) subscription.unsubscribe();
       };

@@ -20,10 +20,14 @@ import {
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { undefinedIfNotFound } from './not-found.ts';
-import { isOwnStream } from './ownership.ts';
+import { isColonnadeStream } from './ownership.ts';
 import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
-import { checkProvisioningRequirements, checkServer, explainNoAccess } from './requirements/check.ts';
+import {
+  checkProvisioningRequirements,
+  logServerWarnings,
+  rethrowWithAccessAdvice,
+} from './requirements/check.ts';
 import { explainLimitError } from './requirements/limits.ts';
 import { retryWhileLeaderless } from './retry-while-leaderless.ts';
 import {
@@ -35,7 +39,7 @@ import {
 } from './streams.ts';
 
 /** One difference between the actual and the desired configuration. */
-export type StreamChange = {
+export type StreamConfigChange = {
   /** A description for the operator, such as `AUDIT: num_replicas 3 -> 1`. */
   text: string;
   /** The setting that removes copies, space or a reader. Undefined if nothing is lost. */
@@ -43,7 +47,7 @@ export type StreamChange = {
 };
 
 export type ProvisioningPlan = {
-  changes: readonly StreamChange[];
+  changes: readonly StreamConfigChange[];
   /**
    * Applies the changes in order.
    * @throws the server's error; earlier changes are not rolled back
@@ -53,7 +57,7 @@ export type ProvisioningPlan = {
 
 /** A cluster may drop a request, so a step is retried unless `runsOnce` is set. */
 type Step = {
-  changes: readonly StreamChange[];
+  changes: readonly StreamConfigChange[];
   run(manager: JetStreamManager): Promise<unknown>;
   runsOnce?: true;
 };
@@ -78,9 +82,9 @@ export async function planStreams(
   settings: StreamSettings,
   logger: BusLogger,
 ): Promise<ProvisioningPlan> {
-  await checkServer(connection, logger);
+  await logServerWarnings(connection, logger);
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const { present, foreign } = await readStreams(manager).catch(explainNoAccess);
+  const { present, foreign } = await readStreams(manager).catch(rethrowWithAccessAdvice);
   const streams = computeDesiredStreams(settings, present, supportsBatches(connection));
   const steps = streams.map((desired) => planStreamStep(desired, present, settings));
   const consumers: ConsumerDefinition[] = [];
@@ -111,7 +115,7 @@ export async function planStreams(
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
-          explainNoAccess(explainLimitError(cause, requirements)),
+          rethrowWithAccessAdvice(explainLimitError(cause, requirements)),
         );
       if (settings.hasDefaultEventSizes && isNew) await enlargeServiceEvents(manager, logger);
     },
@@ -140,7 +144,7 @@ async function readStreams(
   const foreign = new Map<string, StreamConfig>();
   for (const name of POSSIBLE_STREAMS) {
     const info = await retryWhileLeaderless(() => manager.streams.info(name)).catch(undefinedIfNotFound);
-    if (info !== undefined) (isOwnStream(info.config) ? present : foreign).set(name, info.config);
+    if (info !== undefined) (isColonnadeStream(info.config) ? present : foreign).set(name, info.config);
   }
   return { present, foreign };
 }
@@ -148,7 +152,7 @@ async function readStreams(
 function findConsumerInfo(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
   return retryWhileLeaderless(() => manager.consumers.info(stream, durable))
     .catch(undefinedIfNotFound)
-    .catch(explainNoAccess);
+    .catch(rethrowWithAccessAdvice);
 }
 
 function planStreamStep(desired: DesiredStream, present: ExistingStreams, settings: StreamSettings): Step {
@@ -162,7 +166,7 @@ function planStreamStep(desired: DesiredStream, present: ExistingStreams, settin
     };
   }
   const changes = listDifferences(name, existing, desired).map(
-    ({ field, text, isDecrease }): StreamChange => {
+    ({ field, text, isDecrease }): StreamConfigChange => {
       if (!isDecrease) return { text };
       if (field === 'num_replicas') return { text, removedBy: 'replicas' };
       if (field !== 'max_bytes') return { text };

@@ -1,7 +1,7 @@
 import { type CallContext, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
 import type { MsgHdrs, NatsConnection } from '@nats-io/transport-node';
-import { explainMaxPayload } from './max-payload.ts';
+import { toMaxPayloadError } from './max-payload.ts';
 import { type PublishResult, publishWithRetry } from './publish-with-retry.ts';
 import { createTracedHeaders } from './traced-headers.ts';
 import { fromNatsError } from './wire-error.ts';
@@ -41,7 +41,7 @@ export async function publishDurable(
   const { ack, wasResent } = await publishWithin(stream, message, messageHeaders, remainingMs(call)).catch(
     (error) => {
       throw (
-        explainMaxPayload(connection, error, `a message to ${message.subject}`, 'bus_unavailable') ?? error
+        toMaxPayloadError(connection, error, `a message to ${message.subject}`, 'bus_unavailable') ?? error
       );
     },
   );

@@ -9,7 +9,7 @@ import {
 import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
-import { createOwnerCheck } from './ownership.ts';
+import { createStreamOwnerCheck } from './ownership.ts';
 import { createPendingPull, type PendingPull, type PullResult } from './pending-pull.ts';
 import { fromNatsError } from './wire-error.ts';
 
@@ -80,7 +80,7 @@ type HeldDelivery = Delivery & { readonly reply: string };
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
   const heldDeliveries = new Set<HeldDelivery>();
   const requester = openPullRequester(connection, consumer, heldDeliveries);
-  const checkOwner = createOwnerCheck(connection, consumer.stream);
+  const checkOwner = createStreamOwnerCheck(connection, consumer.stream);
   // No `logFailure`: publishing fails only on a closed connection, which the next pull reports.
   const heartbeat = startJob({
     everyMs: consumer.ackWaitMs / 3,

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { type MsgHdrs, millis, type NatsConnection } from '@nats-io/transport-node';
-import { requireOwnStream } from './ownership.ts';
+import { requireColonnadeStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
 export type StoredMessage = {
@@ -25,13 +25,13 @@ export type StreamBounds = {
   maxAgeMs: number;
 };
 
-export type StreamSize = StreamBounds & { bytes: number; maxBytes: number };
+export type StreamBoundsAndSize = StreamBounds & { bytes: number; maxBytes: number };
 
 /**
  * The metadata key that holds the original creation time of a restored stream, so that positions in the original stay
  * valid.
  */
-export const ORIGINAL_CREATED_KEY = 'colonnade.created';
+export const ORIGINAL_CREATION_TIME_KEY = 'colonnade.created';
 
 const PAGE_BYTES = 1024 * 1024;
 const WAIT_MS = 3000;
@@ -74,10 +74,13 @@ export async function readStream(
 }
 
 /** @throws ColonnadeError `unavailable`, `bus_unavailable`, `misconfigured` */
-export async function readStreamBounds(connection: NatsConnection, stream: string): Promise<StreamSize> {
+export async function readStreamBounds(
+  connection: NatsConnection,
+  stream: string,
+): Promise<StreamBoundsAndSize> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const info = requireOwnStream(await manager.streams.info(stream));
+    const info = requireColonnadeStream(await manager.streams.info(stream));
     return { ...toStreamBounds(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
   } catch (error) {
     throw fromNatsError(error, stream);
@@ -89,7 +92,7 @@ export function toStreamBounds({ state, config, created }: StreamInfo): StreamBo
     firstSeq: state.first_seq,
     lastSeq: state.last_seq,
     messages: state.messages,
-    createdMs: Date.parse(config.metadata?.[ORIGINAL_CREATED_KEY] ?? created),
+    createdMs: Date.parse(config.metadata?.[ORIGINAL_CREATION_TIME_KEY] ?? created),
     maxAgeMs: millis(config.max_age),
   };
 }

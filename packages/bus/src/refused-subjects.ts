@@ -9,7 +9,7 @@ const RETRY_MS = 5000;
  * library stops a whole service when one of its subscriptions ends, so it gets a stand-in that outlives each refusal.
  * @param refusedSubjects contains the subject for as long as the server refuses it
  */
-export function subscribeOncePermitted(
+export function subscribeWhenPermitted(
   connection: NatsConnection,
   subject: string,
   options: SubscriptionOptions,

@@ -1,9 +1,9 @@
 import { hookRunnerSubject } from '@colonnade/contracts';
 import type { Msg, NatsConnection } from '@nats-io/transport-node';
-import { subscribeOncePermitted } from './refused-subjects.ts';
+import { subscribeWhenPermitted } from './refused-subjects.ts';
 
 /** Carries messages between hook-runners. They may be lost, but are never repeated. */
-export type RunnerChannel = Disposable & {
+export type HookRunnerChannel = Disposable & {
   /** Drops the message while disconnected, because the client would send it long after it was due. */
   send(to: string, text: string): void;
   /** Whether the server's configuration is too old to permit the channel. It opens once that changes. */
@@ -15,12 +15,12 @@ export function openRunnerChannel(
   isConnected: () => boolean,
   address: string,
   receive: (text: string) => void,
-): RunnerChannel {
+): HookRunnerChannel {
   const refusedSubjects = new Set<string>();
   const callback = (error: Error | null, message: Msg): void => {
     if (error === null) receive(message.string());
   };
-  const subscription = subscribeOncePermitted(
+  const subscription = subscribeWhenPermitted(
     connection,
     hookRunnerSubject(address),
     { callback },

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createReplyKeys } from './sealed-reply.ts';
+import { createReplyCipher } from './sealed-reply.ts';
 
 const reply = Buffer.from('{"value":"secret"}');
 
 test('only the requesting process can decrypt an answer', () => {
-  const requester = createReplyKeys();
-  const server = createReplyKeys();
-  const thief = createReplyKeys();
+  const requester = createReplyCipher();
+  const server = createReplyCipher();
+  const thief = createReplyCipher();
   const sealed = server.seal(requester.publicKey, 'subject', reply);
   assert.ok(!Buffer.from(sealed).includes('secret'));
   assert.deepEqual(requester.open(server.publicKey, 'subject', sealed), reply);
@@ -28,7 +28,7 @@ test('only the requesting process can decrypt an answer', () => {
 });
 
 test('rejects an invalid key', () => {
-  const server = createReplyKeys();
+  const server = createReplyCipher();
   for (const key of [
     '',
     'x',

@@ -16,7 +16,7 @@ import { ColonnadeError } from '@colonnade/contracts';
  * so someone who steals its nkey can listen on `_INBOX.<user>.>`, but cannot decrypt these answers. Uses X25519,
  * HKDF-SHA-256 and AES-256-GCM, with one key agreement per pair of processes.
  */
-export type ReplyKeys = {
+export type ReplyCipher = {
   /** Sent with every request and answer, in base64url. */
   readonly publicKey: string;
   /**
@@ -36,7 +36,7 @@ const MAX_PEERS = 1024;
 /** The DER prefix that precedes the 32 bytes of an X25519 public key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b656e032100', 'hex');
 
-export function createReplyKeys(): ReplyKeys {
+export function createReplyCipher(): ReplyCipher {
   const keyPair = generateKeyPairSync('x25519');
   const ownBytes = keyPair.publicKey.export({ type: 'spki', format: 'der' }).subarray(SPKI_PREFIX.length);
   const sharedKeys = new Map<string, KeyObject>();

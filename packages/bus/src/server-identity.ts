@@ -11,7 +11,7 @@ type Handshake = { servername?: string; socket?: Socket };
  * Adds a check of each server's name to a NATS client's TLS options. The client does not tell Node.js which IP address
  * it has dialed, so without this, Node.js would expect a certificate for `localhost` there.
  */
-export function withIdentityCheck(tls: TlsOptions, logger: Pick<BusLogger, 'warn'>): TlsOptions {
+export function withTlsHostnameCheck(tls: TlsOptions, logger: Pick<BusLogger, 'warn'>): TlsOptions {
   const warned = new Set<string>();
   function check(this: Handshake, name: string, certificate: PeerCertificate): Error | undefined {
     // A server that the cluster advertises by IP address may inherit the host name of the one that advertised it.

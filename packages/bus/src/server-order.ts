@@ -2,9 +2,9 @@
  * Orders the servers for a client to try. The local one comes first, so that losing another host does not affect the
  * connection. The others are shuffled to spread the load.
  */
-export function orderServers(servers: readonly string[], ownHost: string): string[] {
+export function orderServersLocalFirst(servers: readonly string[], ownHost: string): string[] {
   const computeRank = (server: string) =>
-    parseServer(server)?.hostname.toLowerCase() === ownHost.toLowerCase() ? -1 : Math.random();
+    parseServerUrl(server)?.hostname.toLowerCase() === ownHost.toLowerCase() ? -1 : Math.random();
   return servers
     .map((server) => ({ server, rank: computeRank(server) }))
     .sort((a, b) => a.rank - b.rank)
@@ -12,6 +12,6 @@ export function orderServers(servers: readonly string[], ownHost: string): strin
 }
 
 /** Parses a server's address, in which the scheme is optional. */
-export function parseServer(server: string): URL | null {
+export function parseServerUrl(server: string): URL | null {
   return URL.parse(server.includes('://') ? server : `nats://${server}`);
 }

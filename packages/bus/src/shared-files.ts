@@ -1,7 +1,7 @@
 import { ColonnadeError, SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '@colonnade/contracts';
 import { JetStreamApiCodes, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { explainMaxPayload } from './max-payload.ts';
+import { toMaxPayloadError } from './max-payload.ts';
 
 /**
  * The stream of shared files, with one message per key. Reads go to the leader, so they see every earlier write. Each
@@ -43,7 +43,7 @@ export function openSharedFiles(connection: NatsConnection): SharedFilesStream {
           (error) => {
             if (CONFLICT_CODES.includes(error.code)) return false;
             throw (
-              explainMaxPayload(connection, error, 'a part of the file', 'bus_unavailable') ??
+              toMaxPayloadError(connection, error, 'a part of the file', 'bus_unavailable') ??
               throwStreamError(error)
             );
           },

@@ -1,12 +1,12 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { requireOwnStream } from './ownership.ts';
-import { type StreamSize, toStreamBounds } from './read-stream.ts';
+import { requireColonnadeStream } from './ownership.ts';
+import { type StreamBoundsAndSize, toStreamBounds } from './read-stream.ts';
 import { fromNatsError, isNotPermitted } from './wire-error.ts';
 
 /** A stream's space, and the number of messages under each subject. */
-export type StreamSpace = StreamSize & { subjects: Record<string, number> };
+export type StreamSpace = StreamBoundsAndSize & { subjects: Record<string, number> };
 
 const WAIT_MS = 3000;
 
@@ -14,7 +14,7 @@ const WAIT_MS = 3000;
 export async function readStreamSpace(connection: NatsConnection, stream: string): Promise<StreamSpace> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    const info = requireOwnStream(await manager.streams.info(stream, { subjects_filter: '>' }));
+    const info = requireColonnadeStream(await manager.streams.info(stream, { subjects_filter: '>' }));
     const { bytes, subjects = {} } = info.state;
     return { ...toStreamBounds(info), bytes, maxBytes: info.config.max_bytes, subjects };
   } catch (error) {
@@ -34,7 +34,7 @@ export async function trimStream(
 ): Promise<void> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    requireOwnStream(await manager.streams.info(stream));
+    requireColonnadeStream(await manager.streams.info(stream));
     await manager.streams.purge(stream, { seq: untilSeq + 1, ...(subject && { filter: subject }) });
   } catch (error) {
     if (!isNotPermitted(error)) throw fromNatsError(error, stream);

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
-import { checkReplicas } from '@colonnade/bus/check-streams';
+import { checkUnreachableReplicas } from '@colonnade/bus/check-streams';
 import {
   AUDIT_STREAM,
   auditSubject,
@@ -68,7 +68,7 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   await waitFor('the leaders of the consumers', () => inspector.listConsumers(), WAIT);
   // On a busy machine, a healthy server can miss a few heartbeats too.
   const isOnlyLeaderReported = async () => {
-    const titles = checkReplicas('NATS server', (await api.survey()).streams).map(
+    const titles = checkUnreachableReplicas('NATS server', (await api.survey()).streams).map(
       (finding) => finding.problem?.title,
     );
     assert.match(titles.join('\n'), new RegExp(`^The NATS server ${leader} is unreachable.*$`, 'u'));

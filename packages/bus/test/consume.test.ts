@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { type Bus, type ConsumeOptions, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
+import {
+  type Bus,
+  type ConsumeOptions,
+  type Delivery,
+  DONE_VERDICT,
+  type MessageVerdict,
+} from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   auditFileConsumer,
@@ -71,7 +77,7 @@ describe('a durable consumer', () => {
     }
     return batches;
   };
-  const ackAll: ConsumeOptions['handle'] = async (batch) => batch.map(() => DONE);
+  const ackAll: ConsumeOptions['handle'] = async (batch) => batch.map(() => DONE_VERDICT);
   /** Drain both consumers so that each test starts with no pending messages. */
   beforeEach(async () => {
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
@@ -104,7 +110,7 @@ describe('a durable consumer', () => {
       async (batch) => {
         failuresLeft -= 1;
         if (failuresLeft >= 0) throw new Error('who knows');
-        return batch.map(() => DONE);
+        return batch.map(() => DONE_VERDICT);
       },
       async () => {
         await waitFor('both', async () => (await sink.readConsumerState(auditWebhookConsumer)).waiting === 0);
@@ -122,7 +128,7 @@ describe('a durable consumer', () => {
       auditWebhookConsumer,
       async (batch) =>
         batch.map((delivery): MessageVerdict => {
-          if (decodePayload(delivery) !== 'poison') return DONE;
+          if (decodePayload(delivery) !== 'poison') return DONE_VERDICT;
           return {
             kind: 'poison',
             publishDeadLetter: async () => {
@@ -150,7 +156,7 @@ describe('a durable consumer', () => {
       auditFileConsumer,
       async (batch) =>
         batch.map((delivery): MessageVerdict => {
-          if (!first || decodePayload(delivery) !== 'b') return DONE;
+          if (!first || decodePayload(delivery) !== 'b') return DONE_VERDICT;
           first = false;
           return { kind: 'later', delayMs: 50 };
         }),
@@ -180,7 +186,7 @@ describe('a durable consumer', () => {
       slowAckConsumer,
       async (batch) => {
         await new Promise((resolve) => setTimeout(resolve, slowAckConsumer.ackWaitMs * 1.3));
-        return batch.map(() => DONE);
+        return batch.map(() => DONE_VERDICT);
       },
       async (received) => {
         // The server briefly counts a message as pending after confirming its acknowledgment.
@@ -238,7 +244,7 @@ describe('a durable consumer', () => {
         handle: async (batch) => {
           received.push(...batch.map(decodePayload));
           stop.abort();
-          return batch.map(() => DONE);
+          return batch.map(() => DONE_VERDICT);
         },
       },
       stop.signal,
@@ -308,7 +314,7 @@ describe('a durable consumer', () => {
           await waitFor('the next batch to be fetched', async () => (await countAckPending()) >= 20);
           await bus.nats.kill('SIGSTOP');
         }
-        return batch.map(() => DONE);
+        return batch.map(() => DONE_VERDICT);
       },
       async (received) => {
         await waitFor('the alert', () => alerts > 0);
@@ -344,7 +350,7 @@ describe('a durable consumer', () => {
           await bus.nats.kill('SIGSTOP');
         }
         handled += 1;
-        return batch.map(() => DONE);
+        return batch.map(() => DONE_VERDICT);
       },
       async () => {
         try {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { connectExchange, type Publication, renderExchangeAccounts } from '@colonnade/bus';
+import { connectExchange, type IncomingPublication, renderExchangeAccounts } from '@colonnade/bus';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect } from '@nats-io/transport-node';
@@ -13,7 +13,7 @@ const EXCHANGE_OPTIONS = {
   attemptsS: [60, 60],
   logger: { info() {}, warn() {}, error() {} },
   authenticate: async (service: string) => ({ service, enrolment: 'host' }),
-  onPublication: ({ accept }: Publication) => accept({ seq: 1, duplicate: false }),
+  onPublication: ({ accept }: IncomingPublication) => accept({ seq: 1, duplicate: false }),
   fitness: undefined,
 };
 

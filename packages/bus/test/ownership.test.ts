@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import {
   type Bus,
   connectExchange,
-  DONE,
+  DONE_VERDICT,
   deriveExchangeUserKey,
   renderExchangeAccounts,
 } from '@colonnade/bus';
@@ -11,8 +11,8 @@ import {
   AUDIT_SUBJECTS,
   auditFileConsumer,
   type ConsumerDefinition,
+  serviceEventHooksConsumer,
   serviceEventSubject,
-  serviceHooksConsumer,
   TASK_STATES_STREAM,
 } from '@colonnade/contracts';
 import { startTestNats } from '@colonnade/test-support/servers';
@@ -32,7 +32,7 @@ async function readOnce(bus: Bus, consumer: ConsumerDefinition): Promise<string>
       onFailure: ({ message }) => stop.abort(message),
       async handle(batch) {
         stop.abort(batch[0]?.subject);
-        return batch.map(() => DONE);
+        return batch.map(() => DONE_VERDICT);
       },
     },
     stop.signal,
@@ -74,7 +74,7 @@ test('a stream with the name of an optional one is in the way only once that is 
 
 test("services refuse to start on another application's streams, and neither read nor trim them", async () => {
   await using nats = await startSharedAccount();
-  for (const consumer of [auditFileConsumer, serviceHooksConsumer]) {
+  for (const consumer of [auditFileConsumer, serviceEventHooksConsumer]) {
     const { stream, durable, user } = consumer;
     await nats.addShopStream(stream);
     await nats.shop.consumers.add(stream, { durable_name: durable, ack_policy: AckPolicy.Explicit });
@@ -109,7 +109,7 @@ test("provisioning and services work under earlier releases' permissions, which 
   const subject = serviceEventSubject('shop', 'order.placed');
   await nats.shop.jetstream().publish(subject, '{}');
   await nats.startService('pillar-api');
-  assert.equal(await readOnce(await nats.startService('hook-runner'), serviceHooksConsumer), subject);
+  assert.equal(await readOnce(await nats.startService('hook-runner'), serviceEventHooksConsumer), subject);
 });
 
 test('a provisioner that lacks a permission is told where to find the whole list', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { connectBus, createRoute } from '@colonnade/bus';
+import { connectBus, createBusRoute } from '@colonnade/bus';
 import {
   auditSubject,
   getBusPermissions,
@@ -76,7 +76,7 @@ test("NATS's default max_payload gets a warning, and is named by every message t
   const call = startCall(30_000);
   const largeReply = { ...kmsJwks, wire: { writeResponse: () => payload } };
   await using _ = await kms.serve({ name: 'crypto-kms', version: '1.0.0', description: '' }, [
-    createRoute(largeReply, async () => ({}) as never),
+    createBusRoute(largeReply, async () => ({}) as never),
   ]);
   const largeRequest = { ...kmsJwks, wire: { writeRequest: () => payload } };
   for (const endpoint of [kmsJwks, largeRequest])

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { type Bus, createRoute } from '@colonnade/bus';
+import { type Bus, createBusRoute } from '@colonnade/bus';
 import {
   auditSubject,
   ColonnadeError,
-  hooksGenerate,
-  kmsIssueMaster,
+  hooksRequestGeneration,
+  kmsIssueMasterToken,
   kmsJwks,
   kmsMac,
   LIMITS,
   mergerExplain,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   startCall,
 } from '@colonnade/contracts';
 import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
@@ -36,17 +36,21 @@ describe('a service on the bus', () => {
     api = await bus.connectAs('pillar-api');
     attacker = await bus.connectRaw('pillar-api');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test', maxInFlight: 20 }, [
-      createRoute(kmsMac, async ({ sha256_hex }) => {
+      createBusRoute(kmsMac, async ({ sha256_hex }) => {
         handled += 1;
         if (sha256_hex.startsWith('ee'))
-          throw new ColonnadeError('forbidden', 'not for you', missingRecordOptions('é\n'));
+          throw new ColonnadeError('forbidden', 'not for you', missingRecordErrorOptions('é\n'));
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
         if (sha256_hex.startsWith('bb')) frozenMs += 300;
         if (sha256_hex.startsWith('dd')) await replyGate.promise;
         return { mac_hex: sha256_hex };
       }),
-      createRoute(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
-      createRoute(kmsIssueMaster, async () => ({ token: 'a-token-of-a-master', jti: 'j', expires_at_ms: 0 })),
+      createBusRoute(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
+      createBusRoute(kmsIssueMasterToken, async () => ({
+        token: 'a-token-of-a-master',
+        jti: 'j',
+        expires_at_ms: 0,
+      })),
     ]);
   });
   after(async () => bus[Symbol.asyncDispose]());
@@ -59,14 +63,14 @@ describe('a service on the bus', () => {
 
   test('a request waits for a hook-runner that takes over, and arrives once', async () => {
     const runner = await bus.connectAs('hook-runner');
-    const waiting = api.request(hooksGenerate, { all: true }, startCall(30_000));
+    const waiting = api.request(hooksRequestGeneration, { all: true }, startCall(30_000));
     // NATS responds in order, so by now it has rejected the first request too.
-    await assert.rejects(api.request(hooksGenerate, { all: false }, startCall(1000)), {
+    await assert.rejects(api.request(hooksRequestGeneration, { all: false }, startCall(1000)), {
       code: 'unavailable',
     });
     const received: unknown[] = [];
     await using _served = await runner.serve({ name: 'hook-runner', version: '0.1.0', description: 'test' }, [
-      createRoute(hooksGenerate, async (request) => {
+      createBusRoute(hooksRequestGeneration, async (request) => {
         received.push(request.all);
         return {};
       }),
@@ -76,7 +80,7 @@ describe('a service on the bus', () => {
   });
 
   test('requests stop waiting for a hook-runner that does not come back', async () => {
-    const requestGeneration = () => api.request(hooksGenerate, { all: true }, startCall(60_000));
+    const requestGeneration = () => api.request(hooksRequestGeneration, { all: true }, startCall(60_000));
     await assert.rejects(requestGeneration(), /no service answers/u);
     const requestJwks = () => api.request(kmsJwks, {}, startCall(30_000));
     await assert.rejects(
@@ -141,7 +145,7 @@ describe('a service on the bus', () => {
     attacker.subscribe('_INBOX.pillar-api.>', { callback: (_, message) => void messages.push(message) });
     await attacker.flush();
     const reply = await api.request(
-      kmsIssueMaster,
+      kmsIssueMasterToken,
       { grant: 'x', master: 'm1', lifetime_s: 60 },
       startCall(LONG_TIMEOUT_MS),
     );
@@ -152,7 +156,7 @@ describe('a service on the bus', () => {
 
   test('a response with a secret is sent only to a caller that can decrypt it', async () => {
     const payload = '{"grant":"x","lifetime_s":60,"master":"m1"}';
-    const reply = await attacker.request(kmsIssueMaster.subject, payload, { timeout: LONG_TIMEOUT_MS });
+    const reply = await attacker.request(kmsIssueMasterToken.subject, payload, { timeout: LONG_TIMEOUT_MS });
     assert.equal(reply.headers?.get('Nats-Service-Error'), 'bad_request');
   });
 

@@ -3,14 +3,14 @@ import { after, before, describe, test } from 'node:test';
 import {
   type BusUser,
   estateRegisterMinion,
-  hooksRun,
-  kmsIssueTask,
-  kmsOpenForMerger,
+  hooksRunVetoEvent,
+  kmsDecryptForMerger,
+  kmsIssueTaskToken,
   kmsSeal,
   mergerExplain,
   rootTarget,
   startCall,
-  tlsPlan,
+  tlsPreviewRotation,
 } from '@colonnade/contracts';
 import { type RealBus, startRealBus } from '@colonnade/test-support/real-bus';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -25,14 +25,14 @@ const IMPERSONATION_CASES: readonly (readonly [BusUser, { subject: string }, Bus
   ['crypto-kms', kmsSeal, 'pillar-api', { items: [{ context, value: 'correct horse' }] }, 'correct horse'],
   [
     'crypto-kms',
-    kmsIssueTask,
+    kmsIssueTaskToken,
     'pillar-api',
     { grant: 'a-single-use-grant', task: 't1', template: 'deploy' },
     'a-single-use-grant',
   ],
   [
     'crypto-kms',
-    kmsOpenForMerger,
+    kmsDecryptForMerger,
     'pillar-merger',
     { token: 'token-of-a-master', master: 'm1', minion_id: 'web', items: [{ context, enc: 1 }] },
     'token-of-a-master',
@@ -53,12 +53,12 @@ const IMPERSONATION_CASES: readonly (readonly [BusUser, { subject: string }, Bus
   ],
   [
     'hook-runner',
-    hooksRun,
+    hooksRunVetoEvent,
     'pillar-api',
     { event: 'node-deletion', run: 'r', subject: '/masters/m1/minions/web', by: 'ann', parameters: {} },
     'ann',
   ],
-  ['tls-rotator', tlsPlan, 'operator', { name: 'ingress' }, 'ingress'],
+  ['tls-rotator', tlsPreviewRotation, 'operator', { name: 'ingress' }, 'ingress'],
 ];
 
 describe('a stolen nkey of a service', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { DONE } from '@colonnade/bus';
+import { DONE_VERDICT } from '@colonnade/bus';
 import {
   AUDIT_ANCHOR_STREAM,
   AUDIT_STREAM,
@@ -121,7 +121,7 @@ describe('the streams', () => {
         onFailure: () => {},
         handle: async (batch) => {
           seen.push(...batch.map(({ payload }) => Buffer.from(payload).toString()));
-          return batch.map(() => DONE);
+          return batch.map(() => DONE_VERDICT);
         },
       },
       stop.signal,

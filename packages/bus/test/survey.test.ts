@@ -4,13 +4,13 @@ import { test } from 'node:test';
 import {
   connectBus,
   connectInspector,
-  createRoute,
+  createBusRoute,
   createUserNkey,
   getPublicKeys,
   isNoResponders,
   renderNatsConfig,
 } from '@colonnade/bus';
-import { ALL_PEERS, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
+import { ALL_PEERS_RECIPIENT, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
 
@@ -66,7 +66,7 @@ test('a process that stands down leaves its queue group but is still listed, and
   // The previous release's permissions refuse this channel, which must not harm the connection.
   const id = randomUUID();
   using _listening = kms.peers.listen(id, () => assert.fail('the channel is not permitted'));
-  kms.peers.send(ALL_PEERS, { id, host: 'a', role: '', asked_at_ms: 0 });
+  kms.peers.send(ALL_PEERS_RECIPIENT, { id, host: 'a', role: '', asked_at_ms: 0 });
   let isStandingDown = false;
   let change = new AbortController();
   const toggle = async () => {
@@ -80,7 +80,7 @@ test('a process that stands down leaves its queue group but is still listed, and
   const hex = 'a'.repeat(64);
   await using _served = await kms.serve(
     { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },
-    [createRoute(kmsMac, async () => ({ mac_hex: hex }))],
+    [createBusRoute(kmsMac, async () => ({ mac_hex: hex }))],
   );
   const requestMac = () => api.request(kmsMac, { sha256_hex: hex }, startCall(30_000));
 

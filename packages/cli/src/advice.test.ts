@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inferReason } from '@colonnade/api-client/legacy-reasons';
+import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
 import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
-import { getAdvice } from './advice.ts';
+import { getErrorAdvice } from './advice.ts';
 import { loadCommands } from './commands.ts';
-import { refusalError, usageError } from './errors.ts';
+import { usageError, usageErrorWithoutHelp } from './errors.ts';
 
 const COMMANDS = await loadCommands();
 
 const hasCommand = (commandName: string) => COMMANDS.some(({ path }) => path.join(' ') === commandName);
 /** Replaces the message, to prove that the advice depends only on the reason. */
 const getApiAdvice = (command: string, code: ErrorCode, message = '') =>
-  getAdvice(new ColonnadeError(code, 'reworded', inferReason(message)), {
+  getErrorAdvice(new ColonnadeError(code, 'reworded', inferReasonFromMessage(message)), {
     command,
     isFromApi: true,
     hasCommand,
@@ -37,8 +37,8 @@ test('gives advice only when it applies to the error', () => {
     /collection list$/u,
   );
   const localContext = { command: 'pillar get', isFromApi: false, hasCommand };
-  assert.equal(getAdvice(usageError('give a target'), localContext), 'see colonnade pillar get --help');
-  assert.equal(getAdvice(refusalError('not confirmed'), localContext), undefined);
+  assert.equal(getErrorAdvice(usageError('give a target'), localContext), 'see colonnade pillar get --help');
+  assert.equal(getErrorAdvice(usageErrorWithoutHelp('not confirmed'), localContext), undefined);
 });
 
 test('advice for event errors blames neither roles nor NATS', () => {
@@ -64,7 +64,7 @@ test("a forbidden minion environment is not blamed on the caller's role", () => 
 test('a token for inventories is not sent to whoami, which it cannot run', () => {
   const error = new ColonnadeError('forbidden', 'reworded', { reason: 'only_inventories' });
   assert.equal(
-    getAdvice(error, { command: 'whoami', isFromApi: true, hasCommand }),
+    getErrorAdvice(error, { command: 'whoami', isFromApi: true, hasCommand }),
     'use another token for this',
   );
 });

@@ -134,7 +134,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
 };
 
 /** Suggests a next step beyond what the error's message says, or returns undefined if there is none. */
-export function getAdvice(error: ColonnadeError, context: ErrorContext): string | undefined {
+export function getErrorAdvice(error: ColonnadeError, context: ErrorContext): string | undefined {
   const { code, reason } = error;
   const advice =
     reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE_BY_CODE[code];

@@ -1,27 +1,27 @@
 import {
-  type Api,
   ETAG_PATHS,
+  type ListResponseItem,
   type OperationBody,
   type OperationByName,
   type OperationParams,
   type OperationQuery,
   type OperationResponse,
-  type ResponseItem,
+  type TypedApiClient,
 } from '@colonnade/api-client';
 import type { OperationName } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import type { ArgumentSpec, Arguments, Command, OptionSpec, Options } from './command.ts';
+import type { ArgumentSpec, Command, OptionSpec, ParsedArguments, ParsedOptions } from './command.ts';
 import { createAndShowToken, SAVE_OPTION } from './host/token-files.ts';
 import type { Session } from './session.ts';
-import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss, type SideEffect } from './terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
 import {
   type Columns,
+  fetchAndShowList,
   getAllFields,
   LIMIT_OPTION,
   type OutputField,
   type ResultDescriber,
-  showList,
   showResult,
   showResultWithWarnings,
 } from './terminal/results.ts';
@@ -43,21 +43,21 @@ type ApiCommand<
   A extends Record<string, ArgumentSpec>,
   O extends Record<string, OptionSpec>,
   Name extends OperationName,
-  Input = { args: Arguments<A>; options: Options<O> },
+  Input = { args: ParsedArguments<A>; options: ParsedOptions<O> },
 > = Pick<Command, 'group' | 'summary' | 'details' | 'examples'> & {
   args?: A;
   options?: O;
   /** The API operation. The command's first arguments fill in its path parameters, in order. */
   calls: Name;
   /** Looks up the ID for the path when the first argument is not an ID. */
-  findId?: (api: Api, input: Input) => Promise<string>;
+  findId?: (api: TypedApiClient, input: Input) => Promise<string>;
   /**
    * Builds the request body before anything is sent.
    * @throws ColonnadeError `misconfigured` for invalid options
    */
   body?: (input: Input, out: Session['out']) => OperationBody<Name> | Promise<OperationBody<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
-  confirmation?: (args: Arguments<A>, id: string, options: Options<O>) => string;
+  confirmation?: (args: ParsedArguments<A>, id: string, options: ParsedOptions<O>) => string;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
@@ -74,9 +74,9 @@ type ApiCommand<
   /** The response contains a token that the API shows only once. --save writes it to a file. */
   createsToken?: true;
   /** Makes this a list command, which prints these columns page by page. */
-  columns?: Columns<ResponseItem<Name>>;
+  columns?: Columns<ListResponseItem<Name>>;
   /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
-  terminalColumns?: Columns<ResponseItem<Name>>;
+  terminalColumns?: Columns<ListResponseItem<Name>>;
   /**
    * Builds the query string. By default, a list sends all its options and other commands send none.
    * @throws ColonnadeError `misconfigured`
@@ -129,11 +129,11 @@ export function defineApiCommand<
       ...(columns === undefined ? {} : LIMIT_OPTION),
       ...(ifMatch === undefined ? {} : IF_MATCH_OPTION),
       ...(confirmation === undefined ? {} : YES_OPTION),
-      ...(effect === undefined ? {} : LOSS_OPTION),
+      ...(effect === undefined ? {} : ACCEPT_LOSS_OPTION),
       ...(createsToken === undefined ? {} : SAVE_OPTION),
     },
     async run(session, untypedInput) {
-      const input = untypedInput as { args: Arguments<A>; options: Options<O> };
+      const input = untypedInput as { args: ParsedArguments<A>; options: ParsedOptions<O> };
       const { limit, 'if-match': etag, yes, save, ...filters } = untypedInput.options as ImpliedOptions;
       const requestBody = await body?.(input, session.out);
       const api = session.api();
@@ -146,7 +146,7 @@ export function defineApiCommand<
       ) as OperationParams<Name>;
       const requestQuery = query?.(input);
       if (columns !== undefined)
-        return await showList(
+        return await fetchAndShowList(
           session,
           calls,
           { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
@@ -185,7 +185,7 @@ export function defineApiCommand<
  * missing.
  */
 async function fetchEtagRecord<Name extends OperationName>(
-  api: Api,
+  api: TypedApiClient,
   name: Name,
   params: OperationParams<Name>,
   allowMissing = false,

@@ -38,8 +38,8 @@ type ArgumentValue<A extends ArgumentSpec> = A extends { repeat: true }
     ? string | undefined
     : string;
 
-export type Options<O extends Record<string, OptionSpec>> = { [K in keyof O]: OptionValue<O[K]> };
-export type Arguments<A extends Record<string, ArgumentSpec>> = { [K in keyof A]: ArgumentValue<A[K]> };
+export type ParsedOptions<O extends Record<string, OptionSpec>> = { [K in keyof O]: OptionValue<O[K]> };
+export type ParsedArguments<A extends Record<string, ArgumentSpec>> = { [K in keyof A]: ArgumentValue<A[K]> };
 
 export type CommandInput = {
   args: Readonly<Record<string, string | readonly string[] | undefined>>;
@@ -71,7 +71,7 @@ export type Command = {
   run(session: Session, input: CommandInput): Promise<number> | Promise<void>;
 };
 
-export function listCommandOperations({ calls = [] }: Command): readonly OperationName[] {
+export function listCommandApiOperations({ calls = [] }: Command): readonly OperationName[] {
   return [calls].flat();
 }
 
@@ -82,7 +82,10 @@ type CommandDefinition<A extends Record<string, ArgumentSpec>, O extends Record<
   path: string;
   args?: A;
   options?: O;
-  run(session: Session, input: { args: Arguments<A>; options: Options<O> }): Promise<number> | Promise<void>;
+  run(
+    session: Session,
+    input: { args: ParsedArguments<A>; options: ParsedOptions<O> },
+  ): Promise<number> | Promise<void>;
 };
 
 /** Defines a command whose `run` is typed with exactly the declared arguments and options. */

@@ -1,6 +1,6 @@
 import type { Command } from './command.ts';
 import { COMMAND_SOURCES } from './commands.generated.ts';
-import { withForce } from './force.ts';
+import { withForceOption } from './force.ts';
 import { withReasonOption } from './reason.ts';
 import { withReviewOptions } from './review.ts';
 import { completionCommand } from './terminal/completion.ts';
@@ -14,9 +14,10 @@ export async function loadCommands(firstWord = ''): Promise<readonly Command[]> 
   const matchingSources = COMMAND_SOURCES.filter(([firstWords]) => firstWords.includes(firstWord));
   const sources = matchingSources.length > 0 ? matchingSources : COMMAND_SOURCES;
   const commands = (await Promise.all(sources.map(([, load]) => load()))).flat();
-  return [...commands.map(withForce).map(withReviewOptions).map(withReasonOption), completionCommand].sort(
-    (a, b) => comparePaths(a.path, b.path),
-  );
+  return [
+    ...commands.map(withForceOption).map(withReviewOptions).map(withReasonOption),
+    completionCommand,
+  ].sort((a, b) => comparePaths(a.path, b.path));
 }
 
 function comparePaths(a: readonly string[], b: readonly string[]): number {

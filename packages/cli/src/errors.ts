@@ -81,7 +81,7 @@ export function usageError(message: string): ColonnadeError {
 /** A usage error that doesn't point to --help, because the help would add nothing. */
 export class Refusal extends ColonnadeError {}
 
-export function refusalError(message: string): ColonnadeError {
+export function usageErrorWithoutHelp(message: string): ColonnadeError {
   return new Refusal('misconfigured', message);
 }
 
@@ -100,6 +100,8 @@ export function createFileErrorHandler(
   problem = 'cannot be read',
 ): (error: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {
-    throw refusalError(`${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
+    throw usageErrorWithoutHelp(
+      `${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`,
+    );
   };
 }

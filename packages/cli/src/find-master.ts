@@ -1,7 +1,7 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { findClosestName } from '@colonnade/contracts/closest';
 import type { CommandInput } from './command.ts';
-import { refusalError, usageError } from './errors.ts';
+import { usageError, usageErrorWithoutHelp } from './errors.ts';
 import type { Session } from './session.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
 import { fetchResourceNames } from './terminal/resource-names.ts';
@@ -31,7 +31,11 @@ export async function fillInMasters(
  * Finds the one master that has this minion, or returns undefined if none has.
  * @throws ColonnadeError `misconfigured` if several masters have it
  */
-export async function findMaster(api: Api, id: string, option = 'master'): Promise<string | undefined> {
+export async function findMaster(
+  api: TypedApiClient,
+  id: string,
+  option = 'master',
+): Promise<string | undefined> {
   const masters = await listMastersWithMinion(api, id);
   if (masters.length < 2) return masters[0];
   throw usageError(
@@ -57,7 +61,7 @@ export async function resolveMinion(session: Session, text: string): Promise<Min
 }
 
 /** Lists the masters that have a minion with this ID, as far as the caller's role can see. */
-export async function listMastersWithMinion(api: Api, id: string): Promise<string[]> {
+export async function listMastersWithMinion(api: TypedApiClient, id: string): Promise<string[]> {
   const minions = await api.readAll('GET /minions', { search: id });
   return minions.filter((minion) => minion.id === id).map(({ master }) => master);
 }
@@ -68,7 +72,7 @@ async function buildUnknownMinionError({ api }: Session, id: string, advice: str
     await fetchResourceNames(api, [], 'minion', { prefix: id.slice(0, 1) }),
   );
   const hint = suggestion === undefined ? 'if' : `did you mean ${suggestion}? If`;
-  return refusalError(
+  return usageErrorWithoutHelp(
     `no master has a minion ${id}; ${hint} it was deleted or your role cannot list it, ${advice}`,
   );
 }

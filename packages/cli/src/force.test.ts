@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { defineCommand } from './command.ts';
 import { loadCommands } from './commands.ts';
-import { withForce } from './force.ts';
+import { withForceOption } from './force.ts';
 import type { Session } from './session.ts';
 
 const COMMANDS = await loadCommands();
@@ -19,7 +19,7 @@ test('the commands that change pillars take --force', () => {
 });
 
 test("--force applies to a command's writes, not its reads", async () => {
-  const command = withForce(
+  const command = withForceOption(
     defineCommand({
       path: 'pillar undo',
       summary: '',
@@ -33,13 +33,13 @@ test("--force applies to a command's writes, not its reads", async () => {
   );
   const queries: unknown[] = [];
   const api = { call: async (_: string, { query }: { query?: unknown }) => void queries.push(query) };
-  const session = { api: () => api as unknown as Api } as Session;
+  const session = { api: () => api as unknown as TypedApiClient } as Session;
   for (const force of [true, false]) await command.run(session, { args: {}, options: { force } });
   assert.deepEqual(queries, [undefined, { force: 'true' }, undefined, undefined]);
 });
 
 test('--force keeps the rest of a query', async () => {
-  const command = withForce(
+  const command = withForceOption(
     defineCommand({
       path: 'pillar undo',
       summary: '',
@@ -52,6 +52,9 @@ test('--force keeps the rest of a query', async () => {
   );
   const queries: unknown[] = [];
   const api = { call: async (_: string, { query }: { query?: unknown }) => void queries.push(query) };
-  await command.run({ api: () => api as unknown as Api } as Session, { args: {}, options: { force: true } });
+  await command.run({ api: () => api as unknown as TypedApiClient } as Session, {
+    args: {},
+    options: { force: true },
+  });
   assert.deepEqual(queries, [{ other: 'kept', force: 'true' }]);
 });

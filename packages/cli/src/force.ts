@@ -1,9 +1,9 @@
-import { type Api, FORCEABLE } from '@colonnade/api-client';
-import { type Command, listCommandOperations } from './command.ts';
+import { FORCEABLE, type TypedApiClient } from '@colonnade/api-client';
+import { type Command, listCommandApiOperations } from './command.ts';
 
 /** Adds `--force` to a command that changes pillars, and returns other commands unchanged. */
-export function withForce(command: Command): Command {
-  if (!listCommandOperations(command).some((name) => FORCEABLE.has(name))) return command;
+export function withForceOption(command: Command): Command {
+  if (!listCommandApiOperations(command).some((name) => FORCEABLE.has(name))) return command;
   return {
     ...command,
     options: { ...command.options, force: { help: 'write even if it breaks references' } },
@@ -14,7 +14,7 @@ export function withForce(command: Command): Command {
   };
 }
 
-function createForcingApi(api: Api): Api {
+function createForcingApi(api: TypedApiClient): TypedApiClient {
   const addForceQuery = <R extends { query?: unknown } | undefined>(name: string, request: R): R =>
     FORCEABLE.has(name) ? { ...request, query: { ...Object(request?.query), force: 'true' } } : request;
   return {

@@ -1,5 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
-import { type Command, type CommandInput, listCommandOperations } from './command.ts';
+import { type Command, type CommandInput, listCommandApiOperations } from './command.ts';
 import { usageError } from './errors.ts';
 
 export const REASON_OPTION = {
@@ -8,7 +8,7 @@ export const REASON_OPTION = {
 
 /** Adds `--reason` to a command that writes. The session sends the reason with each request. */
 export function withReasonOption(command: Command): Command {
-  if (listCommandOperations(command).every((name) => name.startsWith('GET '))) return command;
+  if (listCommandApiOperations(command).every((name) => name.startsWith('GET '))) return command;
   return { ...command, options: { ...command.options, ...REASON_OPTION } };
 }
 

@@ -1,7 +1,7 @@
-import { type ProposalCreated, REVIEWABLE, type ReviewMode } from '@colonnade/api-client';
+import { type ProposalCreated, type ProtectedWriteMode, REVIEWABLE } from '@colonnade/api-client';
 import type { ProposalView } from '@colonnade/contracts';
 import { decodeOutlineKey, describeFieldPath, parsePath } from '@colonnade/value/outline';
-import { type Command, type CommandInput, listCommandOperations } from './command.ts';
+import { type Command, type CommandInput, listCommandApiOperations } from './command.ts';
 import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import { escapeLine } from './terminal/escape.ts';
@@ -22,7 +22,7 @@ const FOR_GIT_OPTION = {
  * request.
  */
 export function withReviewOptions(command: Command): Command {
-  if (!listCommandOperations(command).some((name) => REVIEWABLE.has(name))) return command;
+  if (!listCommandApiOperations(command).some((name) => REVIEWABLE.has(name))) return command;
   const forGit = SECRET_WRITING_COMMANDS.includes(command.path.join(' ')) && FOR_GIT_OPTION;
   return { ...command, options: { ...command.options, ...forGit, ...REVIEW_OPTIONS } };
 }
@@ -31,7 +31,10 @@ export function withReviewOptions(command: Command): Command {
  * Validates the review options before the command prompts or sends anything.
  * @throws ColonnadeError `misconfigured`
  */
-export function parseReviewMode({ path }: Command, { options }: CommandInput): ReviewMode | undefined {
+export function parseReviewMode(
+  { path }: Command,
+  { options }: CommandInput,
+): ProtectedWriteMode | undefined {
   const mode = (['for-git', 'propose', 'emergency'] as const).find((name) => options[name] === true);
   if (mode !== 'emergency' && options.emergency === true)
     throw usageError(`use either --${mode} or --emergency, not both`);
@@ -95,7 +98,7 @@ function printSealedLines(
 }
 
 /** Tells the writer which checks each emergency skipped. The write is done, so a failed lookup is not an error. */
-export async function printEmergencies({ out, api, emergencies }: Session): Promise<void> {
+export async function printEmergencyWriteNotices({ out, api, emergencies }: Session): Promise<void> {
   for (const id of emergencies) {
     const proposal = await api()
       .call('GET /proposals/:id', { params: { id } })

@@ -4,12 +4,12 @@ import { findClosestName } from '@colonnade/contracts/closest';
 import { loadCommands } from './commands.ts';
 import { NotFoundWithHint } from './errors.ts';
 import { fillInMasters } from './find-master.ts';
-import { printEmergencies, printProposalCreated } from './review.ts';
+import { printEmergencyWriteNotices, printProposalCreated } from './review.ts';
 import type { Session } from './session.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
-import { getConfirmationFormatter } from './terminal/confirmations.ts';
+import { getSuccessMessageFormatter } from './terminal/confirmations.ts';
 import { getNextStepSuggester } from './terminal/next-steps.ts';
-import { fetchResourceNames, getResourceKind } from './terminal/resource-names.ts';
+import { fetchResourceNames, getArgumentResourceKind } from './terminal/resource-names.ts';
 
 const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 
@@ -17,10 +17,10 @@ const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'u
  * Runs a command, and adds a "did you mean" hint to errors about names that don't exist.
  * @throws whatever the command throws
  */
-export async function runCommand(session: Session, parsed: ParsedCommandLine): Promise<unknown> {
+export async function runCommandWithHints(session: Session, parsed: ParsedCommandLine): Promise<unknown> {
   try {
     const input = await fillInMasters(session, parsed);
-    const formatConfirmation = getConfirmationFormatter(parsed.command, input);
+    const formatConfirmation = getSuccessMessageFormatter(parsed.command, input);
     const suggestNextStep = getNextStepSuggester(parsed.command, input, session.selection);
     return await parsed.command.run({ ...session, formatConfirmation, suggestNextStep }, input);
   } catch (error) {
@@ -36,7 +36,7 @@ export async function runCommand(session: Session, parsed: ParsedCommandLine): P
     if (hint !== undefined) error.message += `; ${hint}`;
     throw error;
   } finally {
-    await printEmergencies(session);
+    await printEmergencyWriteNotices(session);
   }
 }
 
@@ -53,7 +53,7 @@ async function findNameHint(
   const fields = { ...input.options, ...input.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
-    const kind = getResourceKind(command, field);
+    const kind = getArgumentResourceKind(command, field);
     if (missingKind !== undefined && kind !== missingKind) continue;
     const words = [value].flat().filter((entry) => typeof entry === 'string');
     for (const word of words.slice(0, 3)) {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
-import { type Api, createApi, type ReviewMode } from '@colonnade/api-client';
+import { createTypedApiClient, type ProtectedWriteMode, type TypedApiClient } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
 import { readTraceFromEnv } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
@@ -19,7 +19,7 @@ export type Session = {
   readonly env: NodeJS.ProcessEnv;
   readonly selection: ProfileSelection;
   /** Whether writes are sent as proposals or as emergency changes. */
-  readonly review?: ReviewMode | undefined;
+  readonly review?: ProtectedWriteMode | undefined;
   /** The IDs of the proposals that record this command's emergency writes. */
   readonly emergencies: readonly string[];
   /** Whether a person reads the result, so that a write answers with a sentence instead of the record. */
@@ -31,7 +31,7 @@ export type Session = {
   /** Suggests the command to run after this one's write, given the response. */
   readonly suggestNextStep?: (response: ValueObject) => string | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
-  api(): Api;
+  api(): TypedApiClient;
   /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */
   withReason(reason: string): Session;
   /**
@@ -56,13 +56,13 @@ export function createSession(
     profile: string | undefined;
     url: string | undefined;
     reason?: string | undefined;
-    review?: ReviewMode | undefined;
+    review?: ProtectedWriteMode | undefined;
   },
   emergencies: string[] = [],
   outcomes: Value[] = [],
 ): Session {
   const selection = { profile: options.profile, url: options.url };
-  let api: Api | undefined;
+  let api: TypedApiClient | undefined;
   const out = createOutput({ csv: options.csv });
   const isHumanReadable = out.isTerminal && !options.json && !options.csv;
   return {
@@ -83,7 +83,7 @@ export function createSession(
       const { reason, review } = options;
       const onEmergency = (id: string) => emergencies.push(id);
       const onOutcome = isHumanReadable ? (outcome: Value) => outcomes.push(outcome) : undefined;
-      api = createApi(url, token, {
+      api = createTypedApiClient(url, token, {
         signal,
         timeoutMs: TIMEOUT_MS,
         fallbackUrls,

@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
   CHAIN_START,
-  computeNextHead,
+  computeNextChainHead,
   formatHeader,
   formatRecord,
   getLogFileNames,
@@ -69,7 +69,7 @@ async function writeLog(log: string): Promise<{ gz: string }> {
       const line = buildEvent(chain.seq);
       text += `${line}\n`;
       const record = { kind: 'e', seq: chain.seq, storedAtNs: BigInt(chain.seq) } as const;
-      chain.head = computeNextHead(chain.head, record, Buffer.from(line));
+      chain.head = computeNextChainHead(chain.head, record, Buffer.from(line));
       journal += formatRecord({ ...record, end: Buffer.byteLength(text), head: chain.head });
     }
     await writeFile(file, text);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import { tlsStatus } from '@colonnade/contracts';
 import {
   createBundledCli,
@@ -152,7 +152,7 @@ describe('commands that query tls-rotator', { skip }, () => {
     const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
     resources.use(
       await (await bus.connectAs('tls-rotator')).serve(service, [
-        createRoute(older, async () => ({ leader: 'old', items: [] })),
+        createBusRoute(older, async () => ({ leader: 'old', items: [] })),
       ]),
     );
     const { code, stderr } = await cli.pipe(['tls', 'status']);

@@ -5,7 +5,7 @@ import { PassThrough } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { loadCommands } from '../src/index.ts';
-import { runCommand } from '../src/run-command.ts';
+import { runCommandWithHints } from '../src/run-command.ts';
 import { createSession } from '../src/session.ts';
 import { parseCommandLine } from '../src/terminal/command-line.ts';
 import type { Output } from '../src/terminal/output.ts';
@@ -72,7 +72,7 @@ export async function runWithStub(
       ...createSession(env, new AbortController().signal, parsed.globals),
       out: createCapturingOutput(result),
     };
-    const code = await runCommand(session, parsed);
+    const code = await runCommandWithHints(session, parsed);
     result.code = typeof code === 'number' ? code : 0;
   } catch (error) {
     result.error = error;

@@ -2,12 +2,12 @@ import { render } from 'preact';
 import { subscribeToChanges } from './api/change-stream.ts';
 import { setUpDraftPersistence } from './editor/drafts.ts';
 import { App } from './frame/app.tsx';
-import { signInAtStart, signInByLink } from './frame/sign-in.tsx';
-import { escapeAllText } from './lib/escape-text.ts';
+import { signInAtStart, signInByOneTimeLink } from './frame/sign-in.tsx';
+import { installInvisibleTextEscaping } from './lib/escape-text.ts';
 
-escapeAllText();
+installInvisibleTextEscaping();
 await signInAtStart();
-addEventListener('hashchange', signInByLink);
+addEventListener('hashchange', signInByOneTimeLink);
 subscribeToChanges();
 setUpDraftPersistence();
 render(<App />, document.getElementById('app') as HTMLElement);

@@ -14,7 +14,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
 export type ConsoleFile = BuiltFile & { mediaType: string };
 
 /** Returns the console's files. A bundled release reads them from `lib/console`, and a source checkout builds them. */
-export async function loadConsole(): Promise<ConsoleFile[]> {
+export async function loadConsoleFiles(): Promise<ConsoleFile[]> {
   const files = IS_BUNDLED ? await readBuiltFiles() : (await buildConsole()).files;
   return files.map((file) => ({
     ...file,

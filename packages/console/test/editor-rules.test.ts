@@ -11,9 +11,9 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 import { describeMergeConflicts } from '../app/editor/conflicts.ts';
-import { parseEntry, readFileAsEntry } from '../app/editor/entry.ts';
+import { parseEditorContent, readFileAsEditorContent } from '../app/editor/entry.ts';
 import {
-  findKeptFields,
+  findRemovalsIgnoredByMerge,
   findReorderedLists,
   mergeThreeWay,
   pickChangedFields,
@@ -175,8 +175,8 @@ test('where lists are appended, an override holds the new items, and the inherit
   const inherited = parseValue('{"l":[1,null,1],"m":{"x":1}}');
   const desired = parseValue('{"l":[null,1,1.0,null],"m":{}}');
   assert.equal(stringify(pickChangedFields(inherited, desired, true)), '{"l":[1.0,null]}');
-  assert.deepEqual(findKeptFields(inherited, desired, true), [['l'], ['m', 'x']]);
-  assert.deepEqual(findKeptFields(inherited, desired, false), [['m', 'x']]);
+  assert.deepEqual(findRemovalsIgnoredByMerge(inherited, desired, true), [['l'], ['m', 'x']]);
+  assert.deepEqual(findRemovalsIgnoredByMerge(inherited, desired, false), [['m', 'x']]);
 });
 
 test('an appended list cannot be reordered or have an item inserted before the inherited ones', () => {
@@ -188,7 +188,7 @@ test('an appended list cannot be reordered or have an item inserted before the i
 });
 
 const readFileValue = async (name: string, text: string, isSecret = false) =>
-  parseEntry(await readFileAsEntry(new File([text], name), isSecret), isSecret).value;
+  parseEditorContent(await readFileAsEditorContent(new File([text], name), isSecret), isSecret).value;
 
 test('a byte order mark and CRLF change nothing in JSON, YAML or one line of text', async () => {
   for (const [name, text, json, isSecret] of [

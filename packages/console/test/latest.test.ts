@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLatestChangeCheck } from '../app/screens/minion/latest-change.ts';
+import { createLatestChangePredicate } from '../app/screens/minion/latest-change.ts';
 
 const CHANGE = { clock: 10, name: 'workers', previous: { name: 'workers' } };
 
-const isLatestAmong = (...others: Parameters<typeof createLatestChangeCheck>[0]) =>
-  createLatestChangeCheck([CHANGE, ...others])(CHANGE, 'workers');
+const isLatestAmong = (...others: Parameters<typeof createLatestChangePredicate>[0]) =>
+  createLatestChangePredicate([CHANGE, ...others])(CHANGE, 'workers');
 
 test('a change is still the latest after earlier changes and changes to other names', () => {
   assert.equal(isLatestAmong(), true);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TlsReport } from '@colonnade/contracts';
-import { describeNode, describeRotation } from '../app/screens/system/rotation-state.ts';
+import type { IngressTlsReport } from '@colonnade/contracts';
+import { getNodeRotationStatus, getTlsRotationStatus } from '../app/screens/system/rotation-state.ts';
 import { addSample, computeCounterGrowth } from '../app/screens/system/traffic.ts';
 
 test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
@@ -29,8 +29,8 @@ test('traffic is the growth of a counter within a minute, and a new process is n
 const SINCE = '2026-03-01T10:00:00Z';
 const buildReport = (
   conditions: Record<string, 'True' | 'False'>,
-  overrides: Partial<TlsReport> = {},
-): TlsReport => ({
+  overrides: Partial<IngressTlsReport> = {},
+): IngressTlsReport => ({
   name: 'common',
   paused: false,
   generation: 2,
@@ -57,7 +57,7 @@ test('a rotation is up to date only if it is ready under its current spec', () =
     buildReport({ Ready: 'False' }),
     buildReport({ Ready: 'False' }, { paused: true }),
     buildReport({ Ready: 'True', Degraded: 'True' }),
-  ].map((report) => describeRotation(report).text);
+  ].map((report) => getTlsRotationStatus(report).text);
   assert.deepEqual(descriptions, [
     'Up to date',
     'Not checked yet',
@@ -70,7 +70,7 @@ test('a rotation is up to date only if it is ready under its current spec', () =
 
 test('a node that finished an earlier rollout is not done with the current one', () => {
   const describeFinishedNode = (rotated: 'True' | 'False', finished_at: string) =>
-    describeNode(buildReport({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
+    getNodeRotationStatus(buildReport({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
   assert.equal(describeFinishedNode('False', '2026-01-01T10:00:00Z'), 'Unchanged so far');
   assert.equal(describeFinishedNode('False', '2026-03-01T10:01:00Z'), 'Done');
   assert.equal(describeFinishedNode('True', '2026-01-01T10:00:00Z'), 'Done');

@@ -4,8 +4,8 @@ import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { buildGenerateMarker, createMarker } from '@colonnade/value/outline';
 import { describeAuditAction } from '../../api-client/src/audit-sentences.ts';
-import { describeOtherValue, formatChange } from '../app/lib/changes.ts';
-import { describeEntry, getLastWriteVerb, maskSealed } from '../app/screens/activity/wording.ts';
+import { describeRelativeToShownValue, formatChange } from '../app/lib/changes.ts';
+import { describeEntry, getLastWriteVerb, maskSealedFieldIds } from '../app/screens/activity/wording.ts';
 import { describeChange } from '../app/screens/minion/change-note.ts';
 import { describeMembershipOrMove } from '../app/screens/proposals/descriptions.ts';
 
@@ -66,7 +66,10 @@ test('a reference whose target changes is described by its path', () => {
     ],
   });
   assert.equal(formatChange(buildResolved(16n), buildResolved(2n)), 'connections: 16 → 2');
-  assert.equal(describeOtherValue(buildResolved(16n), 'is now', buildResolved(2n)), 'connections is now 2');
+  assert.equal(
+    describeRelativeToShownValue(buildResolved(16n), 'is now', buildResolved(2n)),
+    'connections is now 2',
+  );
   const buildWholeReference = (value: bigint) => ({
     outline: { '!ref': 'nginx:workers' },
     fields: [{ path: '', value, is_secret: false, from: [] }],
@@ -77,19 +80,22 @@ test('a reference whose target changes is described by its path', () => {
 test('a note says what happened to a list item or a secret', () => {
   const two = { value: ['git', 'vim'] };
   const three = { value: ['git', 'vim', 'htop'] };
-  assert.equal(describeOtherValue(two, 'was', three), 'removed htop');
-  assert.equal(describeOtherValue(two, 'is now', three), 'added htop');
+  assert.equal(describeRelativeToShownValue(two, 'was', three), 'removed htop');
+  assert.equal(describeRelativeToShownValue(two, 'is now', three), 'added htop');
   assert.equal(
-    describeOtherValue({ value: { tools: three.value } }, 'was', { value: { tools: two.value } }),
+    describeRelativeToShownValue({ value: { tools: three.value } }, 'was', { value: { tools: two.value } }),
     'tools: added htop',
   );
   const sealed = (id: string) => ({ outline: { password: createMarker('!sealed', id) } });
-  assert.equal(describeOtherValue(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
+  assert.equal(describeRelativeToShownValue(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
 });
 
 test('a note skips the long prefix that two keys share', () => {
   const key = (end: string) => `ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAABAQ${end}`;
-  assert.equal(describeOtherValue({ value: key('new') }, 'was', { value: key('old') }), 'was …ABAQold');
+  assert.equal(
+    describeRelativeToShownValue({ value: key('new') }, 'was', { value: key('old') }),
+    'was …ABAQold',
+  );
   assert.equal(
     formatChange({ value: { a: key('old') } }, { value: { a: key('new') } }),
     'a: …ABAQold → …ABAQnew',
@@ -98,13 +104,13 @@ test('a note skips the long prefix that two keys share', () => {
 
 test('a note never claims that two versions of a whole secret differ', () => {
   const secret = (op: string) => ({ is_secret: true, op });
-  assert.equal(describeOtherValue(secret('restore'), 'was', secret('delete')), 'was deleted');
+  assert.equal(describeRelativeToShownValue(secret('restore'), 'was', secret('delete')), 'was deleted');
   assert.equal(
-    describeOtherValue(secret('restore'), 'was', secret('update')),
+    describeRelativeToShownValue(secret('restore'), 'was', secret('update')),
     'was a secret that may differ',
   );
-  assert.equal(describeOtherValue(secret('delete'), 'was', secret('update')), 'was a secret');
-  assert.equal(describeOtherValue({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
+  assert.equal(describeRelativeToShownValue(secret('delete'), 'was', secret('update')), 'was a secret');
+  assert.equal(describeRelativeToShownValue({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
 });
 
 function describeCall(
@@ -202,7 +208,7 @@ test('a move or a rename names both ends, whether the entry comes from the audit
 });
 
 test('the feed shows a secret field as dots', () => {
-  assert.equal(maskSealed('{"key": !sealed d0dbfd556466}'), '{"key": ••••••••}');
+  assert.equal(maskSealedFieldIds('{"key": !sealed d0dbfd556466}'), '{"key": ••••••••}');
 });
 
 test("a change to a minion's memberships is a sentence", () => {

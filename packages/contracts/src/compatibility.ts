@@ -1,8 +1,8 @@
 /** The earlier release whose output scripts still expect, or undefined for today's. */
-export type Compatibility = '0.4' | undefined;
+export type CompatibilityRelease = '0.4' | undefined;
 
 /** Any other value is ignored rather than refused, because the variable may be meant for another program. */
-export function parseCompatibility(text: string | undefined): Compatibility {
+export function parseCompatibility(text: string | undefined): CompatibilityRelease {
   return text === '0.4' ? text : undefined;
 }
 

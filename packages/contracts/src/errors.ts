@@ -137,7 +137,7 @@ export function getErrorReason({ reason, details }: ColonnadeError): ReasonWithD
 }
 
 /** Builds the error options for a record that does not exist. */
-export function missingRecordOptions(kind: string, field?: string): ErrorOptions {
+export function missingRecordErrorOptions(kind: string, field?: string): ErrorOptions {
   return { reason: 'missing', details: { kind }, field };
 }
 

@@ -25,8 +25,8 @@ function identifierSchema(label: string) {
 
 export const zUserSub = identifierSchema('user sub');
 /** The kinds of writes that a protection can trust a user to make without approval. */
-export const ROUTINE_WRITE_KINDS = ['tasks', 'inventories', 'deletions'] as const;
-export type RoutineWriteKind = (typeof ROUTINE_WRITE_KINDS)[number];
+export const APPROVAL_EXEMPT_WRITE_KINDS = ['tasks', 'inventories', 'deletions'] as const;
+export type ApprovalExemptWriteKind = (typeof APPROVAL_EXEMPT_WRITE_KINDS)[number];
 export const zCollectionId = identifierSchema('collection id').refine(
   (text) => text !== '.' && text !== '..',
   'collection id is "." or "..", which cannot be part of a URL',
@@ -63,7 +63,7 @@ export const zMasterId = z
 const RESERVED_NAMES: ReadonlySet<string> = new Set(['_errors']);
 
 /** The key of a minion's pillar that holds its ordered policies. */
-export const POLICIES_KEY = 'colonnade_policies';
+export const POLICIES_PILLAR_KEY = 'colonnade_policies';
 
 export const zPillarName = z
   .string()
@@ -79,8 +79,8 @@ export const zPillarName = z
     'pillar name is reserved: Salt reads "_errors" as a failed pillar',
   )
   .refine(
-    (text) => text !== POLICIES_KEY,
-    `pillar name is reserved: "${POLICIES_KEY}" is generated from rules`,
+    (text) => text !== POLICIES_PILLAR_KEY,
+    `pillar name is reserved: "${POLICIES_PILLAR_KEY}" is generated from rules`,
   )
   .refine(
     (text) => text !== 'colonnade',

@@ -6,7 +6,7 @@ import type { EventData } from './events/data.ts';
 import { buildSystemEvent, type CloudEvent, type TlsEventType } from './events/events.ts';
 
 /** The CloudEvents `source` of TLS events, which are not ordered with the estate's changes. */
-export const TLS_SOURCE = 'urn:colonnade:tls';
+export const TLS_EVENT_SOURCE = 'urn:colonnade:tls';
 
 /**
  * An event about one IngressTLS.
@@ -22,7 +22,7 @@ export function buildTlsEvent(
   return buildSystemEvent({
     type,
     id: randomUUID(),
-    source: TLS_SOURCE,
+    source: TLS_EVENT_SOURCE,
     subject: name,
     incarnation: uid,
     time,
@@ -37,7 +37,7 @@ const zTargetFailure = z.strictObject({ namespace: z.string(), reason: z.string(
 const zCounts = z.record(z.string(), int({ min: 0 }));
 
 /** The status of an IngressTLS as the rotator wrote it. Times are in RFC 3339 format, as in Kubernetes. */
-export const zTlsReport = z.strictObject({
+export const zIngressTlsReport = z.strictObject({
   name: z.string(),
   paused: z.boolean(),
   /** The generation of the spec, and the generation that the status describes. */
@@ -97,7 +97,7 @@ export const zTlsReport = z.strictObject({
     })
     .optional(),
 });
-export type TlsReport = z.infer<typeof zTlsReport>;
+export type IngressTlsReport = z.infer<typeof zIngressTlsReport>;
 
 /**
  * Returns the status of one IngressTLS or all of them. Errors: `not_found`, `unavailable` (Kubernetes cannot be read, and
@@ -115,14 +115,14 @@ export const tlsStatus = defineEndpoint({
   response: z.strictObject({
     /** The holder of the Lease. Null if there is none, so that nothing is rotated, or if Kubernetes cannot be read. */
     leader: z.string().nullable(),
-    items: z.array(zTlsReport),
+    items: z.array(zIngressTlsReport),
     /** Why `items` is only the last known state. Included only on request, because older callers reject the field. */
     outdated: z.string().optional(),
   }),
 });
 
 /** `finish` completes work already started, `wait` postpones a step, and `stop` means that a person must intervene. */
-export const TLS_STEPS = [
+export const TLS_ROTATION_ACTIONS = [
   'restart',
   'reload',
   'write-key',
@@ -134,40 +134,40 @@ export const TLS_STEPS = [
   'create',
   'drop',
 ] as const;
-export const zTlsStep = z.strictObject({
+export const zTlsRotationStep = z.strictObject({
   kind: z.enum(['node', 'secret', 'old-ca']),
   /** A node's name, or a Secret's namespace. */
   name: z.string(),
-  does: z.enum(TLS_STEPS),
+  does: z.enum(TLS_ROTATION_ACTIONS),
   why: z.string(),
 });
-export type TlsStep = z.infer<typeof zTlsStep>;
+export type TlsRotationStep = z.infer<typeof zTlsRotationStep>;
 
 /** The maximum number of steps listed in a plan. Further steps are only counted. */
 export const MAX_TLS_PLAN_STEPS = 5000;
 
-export const zTlsPlan = z.strictObject({
+export const zTlsRotationPlan = z.strictObject({
   name: z.string(),
   /** Why a pass would fail now, worded like a status condition. Null if nothing blocks it. */
   blocked: z.strictObject({ reason: z.string(), message: z.string() }).nullable(),
   /** The steps, in the order they would run. */
-  steps: z.array(zTlsStep).max(MAX_TLS_PLAN_STEPS),
+  steps: z.array(zTlsRotationStep).max(MAX_TLS_PLAN_STEPS),
   steps_left_off: int({ min: 0 }),
   /** The number of nodes that need no work. `targets` and `failures` predict the status of the Secrets. */
   nodes_done: int({ min: 0 }),
   targets: zCounts,
   failures: z.array(zTargetFailure),
 });
-export type TlsPlan = z.infer<typeof zTlsPlan>;
+export type TlsRotationPlan = z.infer<typeof zTlsRotationPlan>;
 
 /**
  * Shows what a pass over one IngressTLS would do now. It inspects the nodes over SSH, but changes nothing there or in
  * Kubernetes. Errors: `not_found`, `unavailable`, `overloaded`.
  */
-export const tlsPlan = defineEndpoint({
+export const tlsPreviewRotation = defineEndpoint({
   subject: buildSubject('tls', 'plan'),
   server: 'tls-rotator',
   callers: ['operator'],
   request: z.strictObject({ name: zTlsName }),
-  response: zTlsPlan,
+  response: zTlsRotationPlan,
 });

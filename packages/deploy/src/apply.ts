@@ -1,12 +1,16 @@
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
-import { BRIDGE_KEY } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { adviseOnCaRotation } from './ca-rotation.ts';
-import { writeClientConfigs } from './client-configs.ts';
-import { dropHost, wasServerHost } from './hosts/drop.ts';
-import { getRuntime, STARTED_DIR, uninstallInstance } from './hosts/install.ts';
+import { writeCliAndPrometheusConfigs } from './client-configs.ts';
+import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
+import { getHostRuntime, STARTED_DIGESTS_DIR, uninstallInstance } from './hosts/install.ts';
 import { listSurplusInstances } from './hosts/installed.ts';
-import { adviseOnMissingHosts } from './hosts/missing-hosts.ts';
-import { prepareHosts, preparePrograms, prepareSecrets } from './hosts/prepare.ts';
+import { adviseOnUnreachableHosts } from './hosts/missing-hosts.ts';
+import {
+  createMissingSecrets,
+  installProgramsOrPullImages,
+  markHostsAndUploadRelease,
+} from './hosts/prepare.ts';
 import { runOnHost } from './hosts/shell.ts';
 import {
   filterReachable,
@@ -19,19 +23,19 @@ import {
 } from './installation.ts';
 import { verifyNewIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
-import { type Part, SERVERS, SERVICES } from './parts.ts';
+import { type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { renewSecrets } from './renew.ts';
 import { retryWithProgress } from './retry.ts';
-import { type Rollout, rollOut } from './roll-out.ts';
+import { type RolloutContext, rollOut } from './roll-out.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
 import { requireExternalMongodbUsers } from './servers/external-mongodb.ts';
 import { callApi, findApiUrl } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
-import { provisionRedis, provisionSentinels } from './servers/redis.ts';
-import { addSpareHost } from './servers/spare.ts';
+import { syncRedisUsers, syncSentinelClientAcl } from './servers/redis.ts';
+import { replaceLostHostWithSpare } from './servers/spare.ts';
 import { deleteRetiredAdminToken } from './token-retirement.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
@@ -57,9 +61,9 @@ const STOP_FIRST: readonly Part[] = ['exchange', ...STATE_FOLDER_SERVICES];
  */
 export async function applyPlan(site: Installation, plan: DeploymentPlan): Promise<string[]> {
   const { release, installed, replaced } = plan;
-  await preparePrograms(site, release);
+  await installProgramsOrPullImages(site, release);
   renewSecrets(site.secrets, plan.renewed);
-  prepareSecrets(site);
+  createMissingSecrets(site);
   await verifyRootKeysOnHosts(site, release);
   await verifyNewIssuers(site, release, installed);
   const cleanupSteps: string[] = [];
@@ -71,7 +75,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     site.print(cleanupStep);
     cleanupSteps.push(cleanupStep);
   }
-  await prepareHosts(site, release);
+  await markHostsAndUploadRelease(site, release);
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
@@ -87,7 +91,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
       runOnHost(
         site,
         host,
-        `[ ! -e ${STARTED_DIR}/${part} ] || { : >${STARTED_DIR}/${part}; ${getRuntime(site, host).stop(part)}; }`,
+        `[ ! -e ${STARTED_DIGESTS_DIR}/${part} ] || { : >${STARTED_DIGESTS_DIR}/${part}; ${getHostRuntime(site, host).stop(part)}; }`,
       ),
     ),
   );
@@ -96,7 +100,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     part === 'pillar-api' && copy === undefined ? [{ part: 'proxy', host }] : [],
   );
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
-  await startServers(site, rollout, lateProxies);
+  await startThirdPartyServers(site, rollout, lateProxies);
   // A new process for events can be probed only once its proxy knows it.
   const lateApiInstances = listInstances(site, ['pillar-api']).filter((instance) =>
     lateProxies.some(({ host }) => host === instance.host),
@@ -110,8 +114,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   );
   return [
     ...cleanupSteps,
-    ...adviseOnMissingHosts(site),
-    ...(plan.droppedHosts.some((host) => wasServerHost(host, installed))
+    ...adviseOnUnreachableHosts(site),
+    ...(plan.droppedHosts.some((host) => wasNatsClusterMember(host, installed))
       ? [
           'A Sentinel has moved. Run "colonnade deploy master ID" for each master, and give it the new colonnade.conf.',
         ]
@@ -132,7 +136,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
         ]
       : []),
     ...adviseOnCaRotation(site.secrets, plan.renewed),
-    ...(replaced.includes(BRIDGE_KEY)
+    ...(replaced.includes(BRIDGE_KEY_FILE)
       ? [
           'The bridge key has changed. Run "colonnade deploy master ID" for each sealed master, and give it the new colonnade.conf.',
         ]
@@ -162,25 +166,25 @@ export async function provisionReplicaSet(site: Installation): Promise<void> {
 }
 
 /** The first half of `applyPlan`: starts the servers and creates their users, but not the streams. */
-export async function startServers(
+export async function startThirdPartyServers(
   site: Installation,
-  rollout: Rollout,
+  rollout: RolloutContext,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
-  const servers = excludeInstances(listInstances(site, [...SERVERS, 'proxy']), postponed);
+  const servers = excludeInstances(listInstances(site, [...THIRD_PARTY_SERVERS, 'proxy']), postponed);
   await rollOut(site, servers, rollout, async () => {
     await retryWithProgress(site, 'MongoDB', () => initiateReplicaSet(site));
-    await addSpareHost(site, rollout.installed);
+    await replaceLostHostWithSpare(site, rollout.installed);
   });
   if (!usesSqlite(site)) await retryWithProgress(site, 'MongoDB', () => provisionMongodb(site));
-  await retryWithProgress(site, 'Redis', () => provisionRedis(site));
-  await retryWithProgress(site, 'the Sentinels', () => provisionSentinels(site));
+  await retryWithProgress(site, 'Redis', () => syncRedisUsers(site));
+  await retryWithProgress(site, 'the Sentinels', () => syncSentinelClientAcl(site));
 }
 
 /** The second half of `applyPlan`: streams and services. */
 export async function startServices(
   site: Installation,
-  rollout: Rollout,
+  rollout: RolloutContext,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
   await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
@@ -193,7 +197,7 @@ export async function startServices(
     doctor ??= await signInAsDoctor(site, api);
     await callApi(doctor, `${api}/masters`);
   });
-  writeClientConfigs(site);
+  writeCliAndPrometheusConfigs(site);
 }
 
 const excludeInstances = (instances: readonly Instance[], excluded: readonly Instance[]): Instance[] =>

@@ -7,7 +7,7 @@ import {
   isBridgeKey,
 } from '@colonnade/contracts';
 import { bridgeKeyId } from '@colonnade/contracts/bridge-seal';
-import { BRIDGE_KEY, OLD_BRIDGE_KEY, setsBridgeKey } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE, hasBridgeKeySetting, OLD_BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { listMasterIds } from './config/redis.ts';
 import type { DoctorFinding } from './doctor-finding.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
@@ -17,7 +17,7 @@ import { callApi, findApiUrl } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 
 const CHECK_NAME = 'bridge keys';
-const KEY_FILES = [BRIDGE_KEY, OLD_BRIDGE_KEY];
+const KEY_FILES = [BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE];
 
 /** @throws Error if the API is unreachable or too old */
 async function fetchKeyUses(site: Installation, api: string): Promise<BridgeKeyUse[]> {
@@ -30,7 +30,7 @@ async function fetchKeyUses(site: Installation, api: string): Promise<BridgeKeyU
  * Warns about each master that uses an old key or may still have it, and fails for each master on an unknown one.
  * @param signedInSite the installation with a token for the API
  */
-export async function checkBridgeKeys(
+export async function checkOutdatedBridgeKeys(
   api: string,
   signedInSite: Promise<Installation>,
 ): Promise<DoctorFinding[]> {
@@ -57,7 +57,7 @@ export async function checkBridgeKeys(
 
 /** Mergers forget what they saw when they restart, so during a rotation an idle master may have either key. */
 function checkUnseenMasters(site: Installation, uses: readonly BridgeKeyUse[]): DoctorFinding[] {
-  if (!site.secrets.has(OLD_BRIDGE_KEY)) return [];
+  if (!site.secrets.has(OLD_BRIDGE_KEY_FILE)) return [];
   return listSealedMasters(site)
     .filter((id) => !uses.some(({ master }) => master === id))
     .map((id) => ({
@@ -106,11 +106,11 @@ export async function listMastersLosingKey(
 function listSealedMasters({ secrets }: Installation): string[] {
   return listMasterIds(secrets).filter((id) => {
     const conf = secrets.find(`masters/${id}/colonnade.conf`);
-    return conf === undefined || setsBridgeKey(conf);
+    return conf === undefined || hasBridgeKeySetting(conf);
   });
 }
 
 function toKeyIds(privateKeys: readonly (string | undefined)[]): Set<string> {
   const valid = privateKeys.map((text = '') => text.trim()).filter(isBridgeKey);
-  return new Set(valid.map((key) => bridgeKeyId(derivePublicBridgeKey(key, BRIDGE_KEY))));
+  return new Set(valid.map((key) => bridgeKeyId(derivePublicBridgeKey(key, BRIDGE_KEY_FILE))));
 }

@@ -4,18 +4,18 @@ import { getConfigDir } from './parts.ts';
 import type { SecretsFolder } from './secrets.ts';
 import type { FileMap } from './text.ts';
 
-export const BRIDGE_KEY = 'bridge-key';
+export const BRIDGE_KEY_FILE = 'bridge-key';
 /** During a rotation, the mergers also answer masters that still use the old key. */
-export const OLD_BRIDGE_KEY = 'old-bridge-key';
+export const OLD_BRIDGE_KEY_FILE = 'old-bridge-key';
 
 /**
  * Creates the bridge key for a new installation. Call this before creating any other secret. An upgraded installation
  * gets no key, because its masters may have modules that reject `bridge_key`.
  */
-export function seedBridgeKey(secrets: SecretsFolder): void {
+export function createBridgeKeyOnFirstInstall(secrets: SecretsFolder): void {
   // Check two files, because `--renew` may have removed one of them.
   const isNew = !secrets.has('redis-merger') && !secrets.has('provisioner.nk');
-  if (isNew) secrets.get(BRIDGE_KEY, createBridgeKey);
+  if (isNew) secrets.get(BRIDGE_KEY_FILE, createBridgeKey);
 }
 
 /**
@@ -23,15 +23,15 @@ export function seedBridgeKey(secrets: SecretsFolder): void {
  * @throws ColonnadeError `misconfigured`
  */
 export function findPublicBridgeKey(secrets: SecretsFolder): string | undefined {
-  const key = secrets.find(BRIDGE_KEY);
-  return key === undefined ? undefined : derivePublicBridgeKey(key, secrets.path(BRIDGE_KEY));
+  const key = secrets.find(BRIDGE_KEY_FILE);
+  return key === undefined ? undefined : derivePublicBridgeKey(key, secrets.path(BRIDGE_KEY_FILE));
 }
 
 /** Whether a master's colonnade.conf sets `bridge_key` outside a comment. */
-export const setsBridgeKey = (conf: string): boolean => /^[^#\n]*\bbridge_key\b/mu.test(conf);
+export const hasBridgeKeySetting = (conf: string): boolean => /^[^#\n]*\bbridge_key\b/mu.test(conf);
 
 export function getBridgeKeyFiles(secrets: SecretsFolder): FileMap {
-  const names = [BRIDGE_KEY, OLD_BRIDGE_KEY].filter(secrets.has);
+  const names = [BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE].filter(secrets.has);
   return Object.fromEntries(names.map((name) => [name, secrets.get(name)]));
 }
 

@@ -1,7 +1,7 @@
 // The `doctor` check for certificates that are about to expire.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { computeExpiryThreshold, HEALTH_CHECKS, REPLACE_CA_PAGE } from '@colonnade/contracts';
+import { computeExpiryThreshold, HEALTH_CHECKS, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
 import { runOnHost } from './hosts/shell.ts';
@@ -36,7 +36,7 @@ export function parseCertificateListing(listing: string, dir: string): Certifica
  * @throws Error that names the file, if a certificate has less than `warnDays` left. A short-lived one passes until its
  * renewal is overdue, unless it is a CA, which someone has to replace by hand
  */
-export function checkCertificates(files: readonly CertificateFile[], warnDays: number): string {
+export function checkCertificateExpiry(files: readonly CertificateFile[], warnDays: number): string {
   const certificates = files
     .flatMap((file) => listCertificatesInUse(file.pem).map((certificate) => ({ ...certificate, file })))
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
@@ -54,7 +54,7 @@ export function checkCertificates(files: readonly CertificateFile[], warnDays: n
   );
   const { name, file, is_ca, ends_at_ms } = overdue ?? certificates[0];
   if (overdue === undefined) return `valid for ${daysUntil(new Date(ends_at_ms))} more days`;
-  const deployAdvice = is_ca ? `replace the CA (${REPLACE_CA_PAGE})` : 'deploy again to renew it';
+  const deployAdvice = is_ca ? `replace the CA (${REPLACE_CA_DOCS_LINK})` : 'deploy again to renew it';
   const advice = file.isOperatorSupplied ? 'replace that file and deploy again' : deployAdvice;
   throw new Error(`${name} in ${file.name} is valid until ${new Date(ends_at_ms).toISOString()}: ${advice}`);
 }

@@ -8,7 +8,7 @@ import {
   type Installation,
   isBootstrapTokenRetired,
   listAddresses,
-  listHosts,
+  listHostsRunningPart,
   listInstances,
 } from './installation.ts';
 import { SERVICES } from './parts.ts';
@@ -18,7 +18,7 @@ import { shellQuote, toYaml } from './text.ts';
 const HEADER = '# Written by "colonnade deploy apply".';
 
 /** Writes `cli.env` for a shell, and `prometheus.yaml` for `scrape_config_files`. Neither holds a secret. */
-export function writeClientConfigs(site: Installation): void {
+export function writeCliAndPrometheusConfigs(site: Installation): void {
   writePrivateFile(path.join(site.dir, 'cli.env'), renderCliEnv(site));
   const file = path.join(site.dir, 'prometheus.yaml');
   if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEADER))
@@ -49,7 +49,7 @@ export function renderScrapeConfig(site: Installation): string {
   const jobs = SERVICES.map((service) => {
     const isApi = service === 'pillar-api';
     const targets = isApi
-      ? listHosts(site, service).map((host) => `${host}:${site.ports.proxy}`)
+      ? listHostsRunningPart(site, service).map((host) => `${host}:${site.ports.proxy}`)
       : listAddresses(site, service);
     return {
       job_name: `colonnade-${service}`,

@@ -1,14 +1,14 @@
 // Compares the folder `secrets` with what the hosts hold.
-import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
+import { OLD_BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isGeneratedCa } from './certificates.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
 import { listMasterIds } from './config/redis.ts';
-import { CLIENT_SECRET_FILE, DOCTOR_KEY } from './config/sign-in.ts';
+import { CLIENT_SECRET_FILE, DOCTOR_KEY_FILE } from './config/sign-in.ts';
 import {
   extractCredentials,
   type InstalledCredential,
   isCaFile,
-  listInstalledKeyIds,
+  listInstalledRootKeyIds,
 } from './credentials.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
 import { type Installation, isBootstrapTokenRetired, listPartsOnHost } from './installation.ts';
@@ -35,7 +35,7 @@ export function listInstalledCredentials(
     .filter(({ part, host }) => listPartsOnHost(site, host).includes(part))
     .flatMap((instance) => extractCredentials(instance, instance.files))
     .filter(({ name }) => site.config.exchange || name !== 'exchange-key')
-    .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY));
+    .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY_FILE));
 }
 
 export function compareSecrets(
@@ -52,9 +52,9 @@ export function compareSecrets(
     name.startsWith('masters/') ||
     isRootKeyFile(name) ||
     name === CLIENT_SECRET_FILE ||
-    name === OLD_BRIDGE_KEY ||
+    name === OLD_BRIDGE_KEY_FILE ||
     isLeafCertificate(name);
-  const keyIds = listInstalledKeyIds(credentials);
+  const keyIds = listInstalledRootKeyIds(credentials);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, matches }: InstalledCredential) =>

@@ -1,10 +1,10 @@
 // Traces the files of an installed process back to the files in `secrets` that they came from.
 import { parseUserNkey } from '@colonnade/bus';
-import { DOCTOR_RULE } from '@colonnade/contracts';
+import { DOCTOR_RULE_NAME } from '@colonnade/contracts';
 import { derivePublicKey } from '@colonnade/identity';
-import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
-import { DOCTOR_KEY, parseSignInFileIfRetired } from './config/sign-in.ts';
+import { DOCTOR_KEY_FILE, parseSignInIfBootstrapRetired } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
 import { PROTECTED_KEY_EXTENSIONS, ROOT_KEY_NAMES } from './root-key/keys.ts';
@@ -41,8 +41,8 @@ const SECRET_FILES_BY_SERVICE: Readonly<Record<Service, Readonly<Record<string, 
   'pillar-merger': {
     'redis-password': 'redis-merger',
     'store-password': 'mongodb-pillar-merger',
-    [BRIDGE_KEY]: BRIDGE_KEY,
-    [OLD_BRIDGE_KEY]: OLD_BRIDGE_KEY,
+    [BRIDGE_KEY_FILE]: BRIDGE_KEY_FILE,
+    [OLD_BRIDGE_KEY_FILE]: OLD_BRIDGE_KEY_FILE,
   },
 };
 
@@ -88,7 +88,7 @@ export function extractCredentials({ part, host }: Instance, files: FileMap): In
 }
 
 /** The digests of the root keys that the processes hold, plain or protected. There are two during a rotation. */
-export function listInstalledKeyIds(credentials: readonly InstalledCredential[]): string[] {
+export function listInstalledRootKeyIds(credentials: readonly InstalledCredential[]): string[] {
   return credentials.flatMap(({ name, text = '' }) => {
     if (name === 'root-key') return computeDigest(text);
     return name === 'root-key.id' ? text : [];
@@ -100,12 +100,12 @@ function toVerbatimCredential(name: string, text: string | undefined): Installed
 }
 
 function extractDoctorKey(signInFile: string | undefined): InstalledCredential[] {
-  const settings = parseSignInFileIfRetired(signInFile);
+  const settings = parseSignInIfBootstrapRetired(signInFile);
   if (settings === undefined) return [];
-  const installedPublicKey = settings.ci?.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
+  const installedPublicKey = settings.ci?.find(({ name }) => name === DOCTOR_RULE_NAME)?.jwks?.keys[0]?.x;
   return [
     {
-      name: DOCTOR_KEY,
+      name: DOCTOR_KEY_FILE,
       text: undefined,
       matches: (key) => derivePublicKey(Buffer.from(key)) === installedPublicKey,
     },

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
+import { ColonnadeError, DOCTOR_RULE_NAME, zSignInBlock } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import { findYamlMistake } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
 import { KUBERNETES_CONFIG_FIELDS } from './kubernetes-schema.ts';
 import { findMongoUrlProblem } from './mongodb-url.ts';
-import { PORT_NAMES, resolvePorts, SERVERS, SERVICES } from './parts.ts';
+import { PORT_NAMES, resolvePorts, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { findPlacementProblem, PLACEMENT_KEYS, zInstances } from './placement.ts';
 import { getErrorMessage } from './text.ts';
 
@@ -95,7 +95,7 @@ const zFields = z.strictObject({
     .optional(),
   release: z.string().min(1).optional(),
   image: z.string().min(1).optional(),
-  images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
+  images: z.partialRecord(z.enum([...THIRD_PARTY_SERVERS, 'proxy']), z.string()).default({}),
   open_files: zOpenFiles.optional(),
   url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
   ports: z.partialRecord(z.enum(Object.keys(PORT_NAMES) as (keyof typeof PORT_NAMES)[]), zPort).default({}),
@@ -133,8 +133,9 @@ const zDeployConfig = zFields
   )
   .refine(
     (config) =>
-      !config.sign_in?.retire_bootstrap_token || config.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE),
-    `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE} is reserved`,
+      !config.sign_in?.retire_bootstrap_token ||
+      config.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE_NAME),
+    `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE_NAME} is reserved`,
   )
   .refine(
     (config) => config.mongodb === undefined || config.hosts?.length !== 1,

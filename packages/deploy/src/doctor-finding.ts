@@ -17,7 +17,11 @@ export async function runCheck(check: string, run: () => Promise<string> | strin
 }
 
 /** Adds a note if a process was slow to answer or timed out. Being slow is not a failure. */
-export function withDuration(finding: DoctorFinding, elapsedMs: number, timeoutMs: number): DoctorFinding {
+export function withSlowResponseNote(
+  finding: DoctorFinding,
+  elapsedMs: number,
+  timeoutMs: number,
+): DoctorFinding {
   const seconds = Math.round(elapsedMs / 1000);
   if (finding.ok && elapsedMs >= SLOW_MS)
     return { ...finding, detail: `${finding.detail}, but responding slowly (${seconds} s)` };

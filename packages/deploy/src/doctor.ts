@@ -4,17 +4,17 @@ import { checkStreamUsage } from '@colonnade/bus/check-streams';
 import { formatQuantity, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';
-import { checkBridgeKeys } from './bridge-key-usage.ts';
-import { checkCertificates, readHostCertificates } from './certificate-files.ts';
+import { checkOutdatedBridgeKeys } from './bridge-key-usage.ts';
+import { checkCertificateExpiry, readHostCertificates } from './certificate-files.ts';
 import { daysUntil } from './certificates.ts';
 import { ensureDoctorKey } from './config/sign-in.ts';
-import { type DoctorFinding, runCheck, withDuration } from './doctor-finding.ts';
-import { listHealthProblems } from './health-problems.ts';
-import { checkClock, checkDisk, checkFilePermissions, checkSwap } from './hosts/checks.ts';
-import { checkConnectivity } from './hosts/connectivity.ts';
-import { checkHooksMatch, checkStandbys } from './hosts/hooks.ts';
-import { isRunning, readLog } from './hosts/install.ts';
-import { findMissingHosts } from './hosts/missing-hosts.ts';
+import { type DoctorFinding, runCheck, withSlowResponseNote } from './doctor-finding.ts';
+import { fetchHealthAsDoctorWarnings } from './health-problems.ts';
+import { checkClock, checkDisk, checkFilePermissions, checkSecretsExposedToSwap } from './hosts/checks.ts';
+import { checkHostToHostConnectivity } from './hosts/connectivity.ts';
+import { checkHooksMatchAcrossHosts, checkMissingStandbyRunner } from './hosts/hooks.ts';
+import { isRunning, readInstanceLogTail } from './hosts/install.ts';
+import { findUnreachableHosts } from './hosts/missing-hosts.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -22,18 +22,23 @@ import {
   type Instance,
   isBootstrapTokenRetired,
   listAddresses,
-  listHosts,
+  listHostsRunningPart,
   listInstances,
 } from './installation.ts';
 import { checkIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { isNats } from './parts.ts';
-import { checkSealedBridge } from './plain-masters.ts';
+import { checkUnencryptedBridgeUse } from './plain-masters.ts';
 import { checkRootKeyProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { checkExternalMongodb } from './servers/external-mongodb.ts';
 import { fetchAllPages, findApiUrl } from './servers/http.ts';
-import { checkNatsStorage, checkNatsVersion, listAllStreams, listCurrentReplicas } from './servers/nats.ts';
+import {
+  checkNatsVersion,
+  checkStalledStreams,
+  listAllStreams,
+  listCurrentReplicas,
+} from './servers/nats.ts';
 import { probeInstance } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { getErrorMessage } from './text.ts';
@@ -51,8 +56,8 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
   const { secrets } = originalSite;
   if (isBootstrapTokenRetired(originalSite)) ensureDoctorKey(secrets);
   else secrets.adminToken();
-  const site = { ...originalSite, timeoutMs, missing: await findMissingHosts(originalSite) };
-  const runners = filterReachable(site, listHosts(site, 'hook-runner'));
+  const site = { ...originalSite, timeoutMs, missing: await findUnreachableHosts(originalSite) };
+  const runners = filterReachable(site, listHostsRunningPart(site, 'hook-runner'));
   const readLocalCertificates = () =>
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
@@ -64,31 +69,33 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
       ok: false,
       detail: `unreachable (${reason}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
     })),
-    checkConnectivity(site),
+    checkHostToHostConnectivity(site),
     ...listInstances(site).map((instance) => checkProcess(site, instance, timeoutMs)),
     checkStreams(site, streams),
-    runCheck('storage of nats', () => checkNatsStorage(site)),
+    runCheck('storage of nats', () => checkStalledStreams(site)),
     checkAccess(site),
     checkExternalMongodb(site),
-    checkSealedBridge(site),
-    checkStandbys(site),
+    checkUnencryptedBridgeUse(site),
+    checkMissingStandbyRunner(site),
     runners.length > 1 && !site.config.kubernetes
-      ? runCheck('hooks', () => checkHooksMatch(site, runners))
+      ? runCheck('hooks', () => checkHooksMatchAcrossHosts(site, runners))
       : [],
     ...filterReachable(site, site.hosts).flatMap((host) => [
       runCheck(`clock of ${host}`, () => checkClock(site, host)),
       runCheck(`disk of ${host}`, () => checkDisk(site, host)),
       runCheck(`rights on ${host}`, () => checkFilePermissions(site, host)),
-      checkSwap(site, host),
+      checkSecretsExposedToSwap(site, host),
       runCheck(`certificates on ${host}`, async () =>
-        checkCertificates(await readHostCertificates(site, host), CERTIFICATE_WARNING_DAYS),
+        checkCertificateExpiry(await readHostCertificates(site, host), CERTIFICATE_WARNING_DAYS),
       ),
     ]),
     site.config.kubernetes
-      ? runCheck('certificates', () => checkCertificates(readLocalCertificates(), CERTIFICATE_WARNING_DAYS))
+      ? runCheck('certificates', () =>
+          checkCertificateExpiry(readLocalCertificates(), CERTIFICATE_WARNING_DAYS),
+        )
       : [],
     checkBackups(site, streams),
-    checkPlainKeys(site),
+    checkLeftoverPlainRootKeys(site),
     checkRootKeyProtector(site),
   ]);
   return findings.flat();
@@ -104,7 +111,7 @@ async function checkProcess(
   if (site.missing.has(host)) return [{ check, ok: false, detail: 'its host is unreachable' }];
   const startMs = performance.now();
   const probeFinding = await runCheck(check, () => probeInstance(site, instance));
-  const finding = withDuration(probeFinding, performance.now() - startMs, timeoutMs);
+  const finding = withSlowResponseNote(probeFinding, performance.now() - startMs, timeoutMs);
   if (!finding.ok && !site.config.kubernetes)
     return [{ ...finding, detail: `${finding.detail}. ${await describeProcessState(site, instance)}` }];
   if (!isNats(part) || !finding.ok) return [finding];
@@ -114,10 +121,10 @@ async function checkProcess(
 }
 
 async function describeProcessState(site: Installation, instance: Instance): Promise<string> {
-  // If SSH fails, `readLog` reports it.
+  // If SSH fails, `readInstanceLogTail` reports it.
   const [isUp, log] = await Promise.all([
     isRunning(site, instance).catch(() => true),
-    readLog(site, instance),
+    readInstanceLogTail(site, instance),
   ]);
   return `${isUp ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
 }
@@ -129,7 +136,9 @@ async function checkStreams(
   try {
     const streams = await streamsPromise;
     return await Promise.all(
-      streams.map((stream) => runCheck(`stream ${stream.config.name}`, () => checkStream(site, stream))),
+      streams.map((stream) =>
+        runCheck(`stream ${stream.config.name}`, () => checkStreamReplicasAndUsage(site, stream)),
+      ),
     );
   } catch (error) {
     return [
@@ -142,9 +151,9 @@ async function checkStreams(
   }
 }
 
-export function checkStream(site: Installation, stream: StreamInfo): string {
+export function checkStreamReplicasAndUsage(site: Installation, stream: StreamInfo): string {
   const copies = listCurrentReplicas(site, stream).length;
-  const expectedCopies = listHosts(site, 'nats').length;
+  const expectedCopies = listHostsRunningPart(site, 'nats').length;
   const usage = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
   const percent = Math.round((100 * usage.bytes) / usage.maxBytes);
   const text = `${copies} of ${formatQuantity(expectedCopies, 'copy', 'copies')}${usage.maxBytes > 0 ? `, ${percent} % full` : ''}`;
@@ -161,13 +170,13 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
   const signedInSite = signInAsDoctor(site, api);
   const masters = signedInSite.then((doctor) => fetchAllPages<Master>(doctor, `${api}/masters`));
   const issuers = checkIssuers(site, api, signedInSite);
-  const bridgeKeys = checkBridgeKeys(api, signedInSite);
-  const problems = listHealthProblems(api, signedInSite);
+  const bridgeKeys = checkOutdatedBridgeKeys(api, signedInSite);
+  const problems = fetchHealthAsDoctorWarnings(api, signedInSite);
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
-    ...filterReachable(site, listHosts(site, 'redis')).map((host) =>
+    ...filterReachable(site, listHostsRunningPart(site, 'redis')).map((host) =>
       runCheck(`Redis users on ${host}`, async () =>
-        checkRedisUsers(site, await masters, await listRedisUsers(site, host)),
+        checkMastersHaveRedisUsers(site, await masters, await listRedisUsers(site, host)),
       ),
     ),
     runCheck('tokens', async () => {
@@ -182,7 +191,7 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
   return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];
 }
 
-export function checkRedisUsers(
+export function checkMastersHaveRedisUsers(
   site: Pick<Installation, 'config'>,
   masters: readonly Master[],
   users: readonly string[],
@@ -228,7 +237,7 @@ function checkTokens(
 }
 
 /** Warns if a protected root key still has a plain copy in `secrets`. */
-export function checkPlainKeys(site: Installation): DoctorFinding[] {
+export function checkLeftoverPlainRootKeys(site: Installation): DoctorFinding[] {
   const command = site.config.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
   return listLeftoverPlainKeys(site).map((name) => ({
     check: 'root key',

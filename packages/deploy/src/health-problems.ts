@@ -8,7 +8,7 @@ import { getErrorMessage } from './text.ts';
  * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code.
  * @param signedInSite the installation with a token for the API
  */
-export async function listHealthProblems(
+export async function fetchHealthAsDoctorWarnings(
   api: string,
   signedInSite: Promise<Installation>,
 ): Promise<DoctorFinding[]> {

@@ -3,6 +3,7 @@ import { type DeployConfig, readDeployConfig } from './deploy-config.ts';
 import {
   EVENTS_WORKLOAD,
   isService,
+  type KubernetesWorkloadName,
   PARTS,
   type Part,
   type Ports,
@@ -10,7 +11,6 @@ import {
   SERVER_PROGRAMS,
   STATE_ROOT,
   toPart,
-  type Workload,
 } from './parts.ts';
 import { assignHosts, getExtraInstancePort } from './placement.ts';
 import { openSecrets, type SecretsFolder } from './secrets.ts';
@@ -45,7 +45,7 @@ export type Installation = CallerContext & {
   ports: Ports;
   /** The results of `checkHosts` for each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;
-  /** The unreachable hosts that this command skips, each with ssh's error. Filled by `recordMissingHosts`. */
+  /** The unreachable hosts that this command skips, each with ssh's error. Filled by `recordUnreachableHosts`. */
   missing: Map<string, string>;
   /** Whether there are three of each server. A single host and the small size in Kubernetes have one. */
   isCluster: boolean;
@@ -89,7 +89,7 @@ export type Instance = {
 export const getInstanceName = ({ part, copy }: Omit<Instance, 'host'>): string =>
   copy === undefined ? part : `${getExtraInstancePrefix(part)}-${copy}`;
 
-export const getExtraInstancePrefix = (part: Part): Workload =>
+export const getExtraInstancePrefix = (part: Part): KubernetesWorkloadName =>
   part === 'pillar-api' ? EVENTS_WORKLOAD : part;
 
 export const isSameInstance = (a: Instance, b: Instance): boolean =>
@@ -157,24 +157,24 @@ function getEventsPlacement({ config: { kubernetes, instances }, hosts }: Instal
 }
 
 /** The distinct hosts that run a part, not counting the processes for events. */
-export const listHosts = (site: Installation, part: Part): readonly string[] => [
+export const listHostsRunningPart = (site: Installation, part: Part): readonly string[] => [
   ...new Set(getPlacement(site, part)),
 ];
 
 /** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
-export function getMinReplicas(site: Installation, workload: Workload): number {
+export function getMinReplicas(site: Installation, workload: KubernetesWorkloadName): number {
   const { instances = {} } = site.config;
   if (workload === EVENTS_WORKLOAD) return Number(instances.events);
   return isStateless(workload)
     ? Number((isService(workload) && instances[workload]) || (site.isCluster ? 2 : 1))
-    : listHosts(site, workload).length;
+    : listHostsRunningPart(site, workload).length;
 }
 
 export const hasEventsWorkload = ({ config }: Installation): boolean =>
   config.instances?.events !== undefined;
 
 /** Adds the workload for events, if there is one, after pillar-api. */
-export const listWorkloads = <Name extends string>(
+export const withEventsWorkload = <Name extends string>(
   site: Installation,
   names: readonly Name[],
 ): (Name | typeof EVENTS_WORKLOAD)[] =>
@@ -190,7 +190,7 @@ export const getInstancePort = ({ ports, config }: Installation, { part, copy }:
   copy === undefined || config.kubernetes ? ports[part] : getExtraInstancePort(ports, part, copy);
 
 /** The settings that distinguish an extra process on a host from the others that share its files. */
-export function getInstanceEnv(site: Installation, instance: Instance): Record<string, string> {
+export function getExtraInstanceEnv(site: Installation, instance: Instance): Record<string, string> {
   if (instance.copy === undefined) return {};
   const port = String(getInstancePort(site, instance));
   return instance.part === 'pillar-api' ? { API_ROLE: 'events', HTTP_PORT: port } : { OPS_PORT: port };
@@ -202,7 +202,7 @@ export const listAddresses = (site: Installation, part: Part): string[] =>
 
 /** Lists every process of the given parts, in order. */
 export const listInstances = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
-  listWorkloads(site, parts).flatMap((workload) =>
+  withEventsWorkload(site, parts).flatMap((workload) =>
     (workload === EVENTS_WORKLOAD ? getEventsPlacement(site) : getPlacement(site, workload)).map(
       (host, index, hosts) => {
         const copy = hosts.slice(0, index + 1).filter((other) => other === host).length;
@@ -224,12 +224,12 @@ export const listPartsOnHost = (site: Installation, host: string): Part[] =>
  * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers
  * write to the database's folder.
  */
-export const getAccount = (site: Installation, part: Part): Part =>
+export const getUnixAccountOwner = (site: Installation, part: Part): Part =>
   part === 'pillar-merger' && usesSqlite(site) ? 'pillar-api' : part;
 
 /** The only folder that a part can write to. */
 export const getStateDir = (site: Installation, part: Part): string =>
-  `${STATE_ROOT}/${getAccount(site, part)}`;
+  `${STATE_ROOT}/${getUnixAccountOwner(site, part)}`;
 
 export const getImage = ({ config }: Installation, part: Part): string | undefined =>
   isService(part) ? config.image : (config.images[part] ?? SERVER_PROGRAMS[part].image);

@@ -3,25 +3,27 @@ import {
   ColonnadeError,
   describeIssuerFailures,
   type HealthReport,
-  ISSUER_ADVICE,
+  UNUSABLE_ISSUER_ADVICE,
 } from '@colonnade/contracts';
-import { listIssuers } from '@colonnade/identity';
+import { listRemoteIssuers } from '@colonnade/identity';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { buildServiceFiles } from './config/services.ts';
 import { parseSignInFile } from './config/sign-in.ts';
 import { type DoctorFinding, runCheck } from './doctor-finding.ts';
-import { runTrial } from './hosts/install.ts';
+import { runTrialStartScript } from './hosts/install.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
-import { markNewHosts } from './hosts/prepare.ts';
-import { type Release, uploadRelease } from './hosts/release.ts';
-import { filterReachable, type Installation, listHosts } from './installation.ts';
+import { writeMissingInstallationMarkers } from './hosts/prepare.ts';
+import { type ReleaseLocation, uploadRelease } from './hosts/release.ts';
+import { filterReachable, type Installation, listHostsRunningPart } from './installation.ts';
 import { callApi } from './servers/http.ts';
 import { getErrorMessage, shellQuote } from './text.ts';
 
 /** Lists the issuers in colonnade.yaml that no host has yet. */
 export function listNewIssuers(site: Installation, installed: readonly InstalledInstance[]): string[] {
-  const installedIssuers = installed.flatMap(({ files }) => listIssuers(parseSignInFile(files['sign-in'])));
-  return listIssuers(site.config.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
+  const installedIssuers = installed.flatMap(({ files }) =>
+    listRemoteIssuers(parseSignInFile(files['sign-in'])),
+  );
+  return listRemoteIssuers(site.config.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
 }
 
 /**
@@ -31,23 +33,26 @@ export function listNewIssuers(site: Installation, installed: readonly Installed
  */
 export async function verifyNewIssuers(
   site: Installation,
-  release: Release,
+  release: ReleaseLocation,
   installed: readonly InstalledInstance[],
 ): Promise<void> {
   const newIssuers = listNewIssuers(site, installed);
   if (newIssuers.length === 0) return;
-  await markNewHosts(site);
+  await writeMissingInstallationMarkers(site);
   await uploadRelease(site, release);
   const script = `exec node ${getBundlePath('provision')} try-issuer ${newIssuers.map(shellQuote).join(' ')}\n`;
   for (const part of ['pillar-api', 'crypto-kms'] as const) {
-    for (const host of filterReachable(site, listHosts(site, part))) {
-      await runTrial(site, { part, host }, release, buildServiceFiles(site, part, host, script)).catch(
-        (cause) => {
-          site.signal.throwIfAborted();
-          const reason = `${part} cannot use the new issuer. ${getErrorMessage(cause)}. ${ISSUER_ADVICE}`;
-          throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
-        },
-      );
+    for (const host of filterReachable(site, listHostsRunningPart(site, part))) {
+      await runTrialStartScript(
+        site,
+        { part, host },
+        release,
+        buildServiceFiles(site, part, host, script),
+      ).catch((cause) => {
+        site.signal.throwIfAborted();
+        const reason = `${part} cannot use the new issuer. ${getErrorMessage(cause)}. ${UNUSABLE_ISSUER_ADVICE}`;
+        throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
+      });
       site.print(`${host}: ${part} can use ${newIssuers.join(', ')}`);
     }
   }
@@ -72,8 +77,9 @@ export async function checkIssuers(
       if (states.length === 0)
         throw new Error('no running service has checked it: apply colonnade.yaml, or try again in a moment');
       const failing = states.filter(({ fault }) => fault !== null);
-      if (failing.length > 0) throw new Error(`${describeIssuerFailures(failing)}. ${ISSUER_ADVICE}`);
+      if (failing.length > 0)
+        throw new Error(`${describeIssuerFailures(failing)}. ${UNUSABLE_ISSUER_ADVICE}`);
       return `${[...new Set(states.map(({ service }) => service))].sort().join(' and ')} can read its keys`;
     });
-  return await Promise.all(listIssuers(site.config.sign_in).map(checkIssuer));
+  return await Promise.all(listRemoteIssuers(site.config.sign_in).map(checkIssuer));
 }

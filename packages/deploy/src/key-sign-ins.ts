@@ -1,6 +1,11 @@
 // Sign-ins with the doctor key and the root key, which need neither a bootstrap token nor the issuer.
-import { ColonnadeError, DOCTOR_RULE, ROOT_KEY_RULE, type zTokenCreated } from '@colonnade/contracts';
-import { createKeyProof } from '@colonnade/identity';
+import {
+  ColonnadeError,
+  DOCTOR_RULE_NAME,
+  ROOT_KEY_RULE_NAME,
+  type zTokenCreated,
+} from '@colonnade/contracts';
+import { createKeyProofToken } from '@colonnade/identity';
 import type { z } from 'zod';
 import { ensureDoctorKey } from './config/sign-in.ts';
 import { type Installation, isBootstrapTokenRetired } from './installation.ts';
@@ -9,7 +14,7 @@ import { callApi, findApiUrl } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 
 async function signIn(site: Installation, api: string, rule: string, secret: Uint8Array) {
-  const body = { ci: rule, token: await createKeyProof(secret, rule, site.url) };
+  const body = { ci: rule, token: await createKeyProofToken(secret, rule, site.url) };
   return await callApi<z.infer<typeof zTokenCreated>>({ ...site, apiToken: null }, `${api}/sign-in`, body);
 }
 
@@ -19,9 +24,11 @@ async function signIn(site: Installation, api: string, rule: string, secret: Uin
  */
 export async function signInAsDoctor(site: Installation, api: string): Promise<Installation> {
   if (!isBootstrapTokenRetired(site)) return site;
-  const { token } = await signIn(site, api, DOCTOR_RULE, ensureDoctorKey(site.secrets)).catch((error) => {
-    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${getErrorMessage(error)}`);
-  });
+  const { token } = await signIn(site, api, DOCTOR_RULE_NAME, ensureDoctorKey(site.secrets)).catch(
+    (error) => {
+      throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${getErrorMessage(error)}`);
+    },
+  );
   return { ...site, apiToken: token };
 }
 
@@ -37,7 +44,7 @@ export async function signInWithRootKey(site: Installation, api?: string) {
       `colonnade.yaml does not set retire_bootstrap_token: use ${site.secrets.path('admin-token')}, or replace it with --renew admin-token`,
     );
   const url = api ?? (await findApiUrl(site));
-  const signInWithKey = (key: string) => signIn(site, url, ROOT_KEY_RULE, Buffer.from(key, 'base64'));
+  const signInWithKey = (key: string) => signIn(site, url, ROOT_KEY_RULE_NAME, Buffer.from(key, 'base64'));
   const { key, oldKey } = loadRootKeys(site);
   // During a root key rotation, the services may not know the new key yet.
   return await signInWithKey(key).catch((error) =>

@@ -33,7 +33,10 @@ export function warnAboutOldCa(site: Installation): void {
  * The masters that would get no pillars after this `apply`, because it issues a certificate that they cannot verify.
  * @param renewed the files in `secrets` to regenerate
  */
-export function listMastersLosingTrust(site: Installation, renewed: readonly string[]): string[] {
+export function listMastersRejectingNewCertificates(
+  site: Installation,
+  renewed: readonly string[],
+): string[] {
   const reissued = renewed.includes('ca.crt') ? listIssuedByPreviousCas(site.secrets, 'ca.crt') : [];
   const willReissue = listInstances(site, ['redis', 'sentinel']).some((instance) => {
     const { name, hosts } = getBridgeCertificateSpec(instance);

@@ -6,26 +6,26 @@ import {
   type zMasterCreated,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { BRIDGE_KEY, findPublicBridgeKey, setsBridgeKey } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE, findPublicBridgeKey, hasBridgeKeySetting } from './bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { listGatewayEndpoints } from './config/gateway.ts';
-import { BRIDGE_NAME, buildRedisAclLines } from './config/redis.ts';
+import { buildRedisAclLines, REDIS_SENTINEL_SERVICE_NAME } from './config/redis.ts';
 import type { InstalledCredential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { readInstalledInstances } from './hosts/installed.ts';
-import { adviseOnMissingHosts, recordMissingHosts } from './hosts/missing-hosts.ts';
+import { adviseOnUnreachableHosts, recordUnreachableHosts } from './hosts/missing-hosts.ts';
 import {
   filterReachable,
   type Installation,
   listAddresses,
-  listHosts,
+  listHostsRunningPart,
   listInstances,
 } from './installation.ts';
 import { retryWithProgress } from './retry.ts';
 import { formatRecoverHint } from './secrets.ts';
 import { callApi, fetchAllPages, findApiUrl } from './servers/http.ts';
-import { provisionRedis } from './servers/redis.ts';
-import { warnAboutRejectedCa } from './strict-ca.ts';
+import { syncRedisUsers } from './servers/redis.ts';
+import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { toYaml } from './text.ts';
 
 const MASTER_CONFIG_DIR = '/etc/salt/colonnade';
@@ -41,13 +41,13 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     throw new ColonnadeError('misconfigured', 'a master ID may only contain A-Z a-z 0-9 . _ -');
   const { secrets } = site;
   const bridgeKey = findMasterBridgeKey(site, id);
-  await recordMissingHosts(site);
+  await recordUnreachableHosts(site);
   if (!site.config.kubernetes) await assertOtherUsersUnchanged(site, id);
   const isComplete = CREDENTIAL_FILES.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.config.kubernetes) await ensureCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
-  warnAboutRejectedCa(site);
+  warnIfSaltRejectsCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
     site.print(
@@ -66,8 +66,8 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     const files = { 'users.acl': `${buildRedisAclLines(site).join('\n')}\n` };
     for (const redis of filterReachable(site, listInstances(site, ['redis'])))
       await replaceFiles(site, redis, files);
-    await retryWithProgress(site, 'Redis', () => provisionRedis(site));
-    for (const advice of adviseOnMissingHosts(site)) site.print(advice);
+    await retryWithProgress(site, 'Redis', () => syncRedisUsers(site));
+    for (const advice of adviseOnUnreachableHosts(site)) site.print(advice);
   }
   return secrets.path(`masters/${id}`);
 }
@@ -79,15 +79,15 @@ export async function addMaster(site: Installation, id: string): Promise<string>
 async function assertOtherUsersUnchanged(site: Installation, id: string): Promise<void> {
   const credentials = listInstalledCredentials(
     site,
-    await readInstalledInstances(site, listHosts(site, 'redis')),
+    await readInstalledInstances(site, listHostsRunningPart(site, 'redis')),
   );
   await assertNoMasterLockedOut(site, credentials);
   const { lost, changed } = compareSecrets(site, credentials);
   // Otherwise the master would get a key that no merger has, or no key at all.
-  if ([...lost, ...changed].includes(BRIDGE_KEY))
+  if ([...lost, ...changed].includes(BRIDGE_KEY_FILE))
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: the mergers' key differs from ${site.secrets.path(BRIDGE_KEY)}. Restore the current file, or run "colonnade deploy apply" first`,
+      `nothing was changed: the mergers' key differs from ${site.secrets.path(BRIDGE_KEY_FILE)}. Restore the current file, or run "colonnade deploy apply" first`,
     );
   const otherChangedFiles = changed.filter(
     (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
@@ -179,11 +179,11 @@ export function findMasterBridgeKey({ secrets, config }: Installation, master: s
   const publicKey = findPublicBridgeKey(secrets);
   const existingConf = secrets.find(`masters/${master}/colonnade.conf`);
   if (existingConf === undefined) return publicKey;
-  if (!setsBridgeKey(existingConf)) return undefined;
+  if (!hasBridgeKeySetting(existingConf)) return undefined;
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${formatRecoverHint(config.kubernetes)}`,
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY_FILE)} is missing. Restore the file${formatRecoverHint(config.kubernetes)}`,
   );
 }
 
@@ -191,8 +191,8 @@ function getBridgeAddress(site: Installation): object {
   const endpoint = listGatewayEndpoints(site).find(({ name }) => name === 'bridge');
   if (endpoint) return { host: endpoint.address, port: endpoint.port };
   return site.isCluster
-    ? { sentinel: { hosts: listAddresses(site, 'sentinel'), service: BRIDGE_NAME } }
-    : { host: listHosts(site, 'redis')[0], port: site.ports.redis };
+    ? { sentinel: { hosts: listAddresses(site, 'sentinel'), service: REDIS_SENTINEL_SERVICE_NAME } }
+    : { host: listHostsRunningPart(site, 'redis')[0], port: site.ports.redis };
 }
 
 function renderSaltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
@@ -203,7 +203,7 @@ function renderSaltConfig(site: Installation, master: string, bridgeKey: string 
     password_file: `${MASTER_CONFIG_DIR}/redis-password`,
     token_file: `${MASTER_CONFIG_DIR}/token`,
     ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
-    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: BRIDGE_NAME },
+    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: REDIS_SENTINEL_SERVICE_NAME },
   };
   return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

@@ -55,13 +55,13 @@ function renderForwardingPage(page: string, newPath: string): string {
 }
 
 /** Returns each forwarding page by its path in the package. The repository doesn't have these pages. */
-export function buildForwardingPages(): Map<string, string> {
+export function buildDocsForwardingPages(): Map<string, string> {
   const pages = Object.entries(MOVED_PAGES).filter(([from]) => !from.includes('#'));
   return new Map(pages.map(([page, newPath]) => [`docs/${page}`, renderForwardingPage(page, newPath)]));
 }
 
-export function writeForwardingPages(root: string): void {
-  for (const [page, text] of buildForwardingPages()) {
+export function writeDocsForwardingPages(root: string): void {
+  for (const [page, text] of buildDocsForwardingPages()) {
     mkdirSync(path.join(root, path.dirname(page)), { recursive: true });
     writeFileSync(path.join(root, page), text);
   }

@@ -1,8 +1,8 @@
 /** Third-party programs that store or carry the data. */
-export const SERVERS = ['nats', 'exchange', 'mongodb', 'redis', 'sentinel'] as const;
+export const THIRD_PARTY_SERVERS = ['nats', 'exchange', 'mongodb', 'redis', 'sentinel'] as const;
 /** Listed in upgrade order. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
-export const PARTS = [...SERVERS, 'proxy', ...SERVICES] as const;
+export const PARTS = [...THIRD_PARTY_SERVERS, 'proxy', ...SERVICES] as const;
 
 export type Service = (typeof SERVICES)[number];
 /** The two kinds of nats-server: one for Colonnade's services, and one for outside services. */
@@ -12,8 +12,9 @@ export type Part = (typeof PARTS)[number];
 /** The processes of pillar-api that only handle events. They share the account and files of the others. */
 export const EVENTS_WORKLOAD = 'pillar-api-events';
 /** The name of a Deployment or StatefulSet. */
-export type Workload = Part | typeof EVENTS_WORKLOAD;
-export const toPart = (workload: Workload): Part => (workload === EVENTS_WORKLOAD ? 'pillar-api' : workload);
+export type KubernetesWorkloadName = Part | typeof EVENTS_WORKLOAD;
+export const toPart = (workload: KubernetesWorkloadName): Part =>
+  workload === EVENTS_WORKLOAD ? 'pillar-api' : workload;
 
 export const DEFAULT_PORTS = {
   nats: 4222,

@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import {
   EVENTS_WORKLOAD,
+  type KubernetesWorkloadName,
   type Part,
   PORT_NAMES,
   type Ports,
   SERVICES,
   toPart,
-  type Workload,
 } from './parts.ts';
 
 const MAX_COUNT = 100;
@@ -86,7 +86,11 @@ export function findPlacementProblem(
 
 type NamedPort = { name: string; port: number };
 
-function listExtraPorts(workload: Workload, assignedHosts: readonly string[], ports: Ports): NamedPort[] {
+function listExtraPorts(
+  workload: KubernetesWorkloadName,
+  assignedHosts: readonly string[],
+  ports: Ports,
+): NamedPort[] {
   const length = Math.max(
     0,
     ...assignedHosts.map((host) => assignedHosts.filter((other) => other === host).length),

@@ -11,14 +11,14 @@ const SALT_BOX_ENABLED_METRIC = /^colonnade_merger_salt_box_enabled(?:\{.*\})? 1
 const RECENT_MS = 86_400_000;
 
 /** Warns about masters whose tokens and pillars Redis can still read. */
-export async function checkSealedBridge(site: Installation): Promise<DoctorFinding[]> {
+export async function checkUnencryptedBridgeUse(site: Installation): Promise<DoctorFinding[]> {
   const requests = filterReachable(site, listInstances(site, ['pillar-merger'])).map((merger) =>
     fetchMetrics(site, merger),
   );
   const results = await Promise.allSettled(requests);
   const metrics = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   const failure = results.find((result) => result.status === 'rejected');
-  const findings = evaluateSealedBridge(metrics.join('\n'), Date.now());
+  const findings = evaluateUnencryptedBridgeUse(metrics.join('\n'), Date.now());
   if (failure === undefined) return findings;
   // The merger's own check reports the failure.
   const detail = `cannot be checked on every merger: ${getErrorMessage(failure.reason)}`;
@@ -29,7 +29,7 @@ export async function checkSealedBridge(site: Installation): Promise<DoctorFindi
 }
 
 /** @param metrics the metrics of all mergers, in Prometheus text format */
-export function evaluateSealedBridge(metrics: string, nowMs: number): DoctorFinding[] {
+export function evaluateUnencryptedBridgeUse(metrics: string, nowMs: number): DoctorFinding[] {
   const lastMs = new Map<string, number>();
   for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN_REQUEST_METRIC))
     lastMs.set(master, Math.max(lastMs.get(master) ?? 0, 1000 * Number(seconds)));

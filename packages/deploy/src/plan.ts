@@ -6,47 +6,47 @@ import { listMastersLosingKey } from './bridge-key-usage.ts';
 import { requirePreviousCaStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
-import { assertAuditRolesUnchanged } from './hosts/audit-roles.ts';
-import { checkNewRunners } from './hosts/hooks.ts';
-import { computeDesiredState, type DesiredState } from './hosts/install.ts';
+import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
+import { assertNewRunnersCanTakeOver } from './hosts/hooks.ts';
+import { computeDesiredInstanceState, type DesiredInstanceState } from './hosts/install.ts';
 import {
   findInstalledInstance,
   type InstalledInstance,
   listDroppedHosts,
-  listKnownHosts,
+  listProxyPeerHosts,
   listSurplusInstances,
   readInstalledInstances,
 } from './hosts/installed.ts';
-import { recordMissingHosts } from './hosts/missing-hosts.ts';
+import { recordUnreachableHosts } from './hosts/missing-hosts.ts';
 import { warnAboutPlacement } from './hosts/placement-risks.ts';
-import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
-import { listHostsWithoutRelease, type Release } from './hosts/release.ts';
+import { createMissingSecrets, runPreflightChecks } from './hosts/prepare.ts';
+import { listHostsWithoutRelease, type ReleaseLocation } from './hosts/release.ts';
 import {
   filterReachable,
   getInstanceName,
   type Installation,
   isStateless,
-  listHosts,
+  listHostsRunningPart,
   listInstances,
 } from './installation.ts';
 import { extractOperatorFiles, reportLostOperatorFiles } from './lost-operator-files.ts';
-import { listMastersLosingTrust, warnAboutOldCa } from './master-trust.ts';
+import { listMastersRejectingNewCertificates, warnAboutOldCa } from './master-trust.ts';
 import { assertNoMasterLockedOut } from './masters.ts';
-import { isService, type Part, SERVERS } from './parts.ts';
+import { isService, type Part, THIRD_PARTY_SERVERS } from './parts.ts';
 import { requireReferencedFiles } from './referenced-files.ts';
-import { renewSecrets, requireRenewable } from './renew.ts';
+import { renewSecrets, requireRenewableSecrets } from './renew.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { openSecrets } from './secrets.ts';
-import { checkExternalEstate } from './servers/external-mongodb.ts';
-import { getProgramFolder, RUNTIME_ROOT } from './shipped/pins.ts';
+import { assertExternalDatabaseMatchesHosts } from './servers/external-mongodb.ts';
+import { getProgramFolder, SHIPPED_PROGRAMS_ROOT } from './shipped/pins.ts';
 import { listPendingUploads } from './shipped/upload.ts';
-import { warnAboutRejectedCa } from './strict-ca.ts';
+import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
-import { checkTokenRetirement, listRetiredSecrets } from './token-retirement.ts';
+import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './token-retirement.ts';
 
 export type DeploymentPlan = {
-  release: Release;
+  release: ReleaseLocation;
   installed: readonly InstalledInstance[];
   /** The files in `secrets` to regenerate. */
   renewed: readonly string[];
@@ -65,7 +65,7 @@ export type DeploymentPlan = {
 };
 
 /** @throws ColonnadeError `misconfigured` for a Kubernetes installation */
-export function requireHosts(site: Installation): void {
+export function rejectIfKubernetes(site: Installation): void {
   if (!site.config.kubernetes) return;
   throw new ColonnadeError(
     'misconfigured',
@@ -83,20 +83,20 @@ export async function planDeployment(
   site: Installation,
   renewed: readonly string[] = [],
 ): Promise<DeploymentPlan> {
-  requireHosts(site);
+  rejectIfKubernetes(site);
   site.print(`checking ${site.hosts.join(', ')}`);
-  await recordMissingHosts(site);
-  const release = await checkHosts(site);
+  await recordUnreachableHosts(site);
+  const release = await runPreflightChecks(site);
   const installed = await readInstalledInstances(site);
   assertNewHostsReachable(site, installed);
   assertMoveTargetsReachable(site, installed);
-  await checkExternalEstate(site, installed, renewed);
+  await assertExternalDatabaseMatchesHosts(site, installed, renewed);
   keepKnownAddresses(site, installed);
-  assertAuditRolesUnchanged(site, installed);
-  await checkNewRunners(site, installed);
-  await checkTokenRetirement(site, renewed, installed);
+  assertAuditLogHostsNotSwapped(site, installed);
+  await assertNewRunnersCanTakeOver(site, installed);
+  await checkBootstrapTokenRetirement(site, renewed, installed);
   const credentials = listInstalledCredentials(site, installed);
-  requireRenewable(
+  requireRenewableSecrets(
     site.secrets,
     renewed,
     credentials.map(({ name }) => name),
@@ -120,10 +120,10 @@ export async function planDeployment(
   await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
   warnAboutOldCa(site);
-  warnAboutRejectedCa(site);
+  warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, installed);
   const droppedHosts = listDroppedHosts(site, installed);
-  const mastersLosingTrust = listMastersLosingTrust(site, renewed);
+  const mastersLosingTrust = listMastersRejectingNewCertificates(site, renewed);
   const mastersLosingKey = await listMastersLosingKey(site, installed, renewed);
   const abandonedLogs = listSurplusInstances(site, installed).flatMap(({ part, host }) =>
     part === 'audit-sink' ? host : [],
@@ -148,7 +148,7 @@ export async function planDeployment(
  */
 function assertNewHostsReachable({ missing }: Installation, installed: readonly InstalledInstance[]): void {
   for (const [host, reason] of missing) {
-    if (listKnownHosts(installed).includes(host)) continue;
+    if (listProxyPeerHosts(installed).includes(host)) continue;
     throw new ColonnadeError(
       'misconfigured',
       `nothing was changed: ${host}: ${reason} ("ssh ${host}" must work without prompting)`,
@@ -165,7 +165,7 @@ export function assertMoveTargetsReachable(
   installed: readonly InstalledInstance[],
 ): void {
   for (const { part, host } of listSurplusInstances(site, installed)) {
-    const desiredHosts = listHosts(site, part);
+    const desiredHosts = listHostsRunningPart(site, part);
     if (!isService(part) || filterReachable(site, desiredHosts).length > 0) continue;
     throw new ColonnadeError(
       'misconfigured',
@@ -175,11 +175,11 @@ export function assertMoveTargetsReachable(
 }
 
 async function listInterruptedServers(site: Installation, plan: DeploymentPlan): Promise<string[]> {
-  if (!listHosts(site, 'nats').some((host) => site.missing.has(host))) return [];
+  if (!listHostsRunningPart(site, 'nats').some((host) => site.missing.has(host))) return [];
   const restarts = (await listDeploymentChanges(site, plan)).filter(({ change }) =>
     change.startsWith('restart'),
   );
-  return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
+  return THIRD_PARTY_SERVERS.filter((part) => restarts.some(({ what }) => what === part));
 }
 
 /**
@@ -230,7 +230,7 @@ export async function listDeploymentChanges(
     cpSync(realSite.secrets.path(''), copy.dir, { recursive: true, dereference: true });
   const site = { ...realSite, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
-  prepareSecrets(site);
+  createMissingSecrets(site);
   const processChanges = listProcessChanges(site, plan);
   const created = readdirSync(copy.dir).filter(
     (name) => !name.startsWith('.') && !realSite.secrets.has(name) && !plan.replaced.includes(name),
@@ -255,7 +255,7 @@ export async function listDeploymentChanges(
     })),
     ...listPendingUploads(site).map((upload) => ({
       where: upload.host,
-      what: `${RUNTIME_ROOT}/${getProgramFolder(upload)}`,
+      what: `${SHIPPED_PROGRAMS_ROOT}/${getProgramFolder(upload)}`,
       change: 'unpack',
     })),
     ...(await listHostsWithoutRelease(site, plan.release)).map((where) => ({
@@ -269,7 +269,7 @@ export async function listDeploymentChanges(
       what: getInstanceName(instance),
       change: describeRemoval(instance.part),
     })),
-    ...[...listLeftoverPlainKeys(realSite), ...listRetiredSecrets(realSite)].map((what) => ({
+    ...[...listLeftoverPlainKeys(realSite), ...listRetiredAdminTokenFiles(realSite)].map((what) => ({
       where: 'secrets',
       what,
       change: 'delete',
@@ -283,7 +283,10 @@ function listProcessChanges(
 ): DeploymentChange[] {
   return filterReachable(site, listInstances(site)).flatMap((instance) => {
     const current = findInstalledInstance(installed, instance);
-    const change = describeInstanceChange(computeDesiredState(site, instance, release, current), current);
+    const change = describeInstanceChange(
+      computeDesiredInstanceState(site, instance, release, current),
+      current,
+    );
     return change === undefined ? [] : { where: instance.host, what: getInstanceName(instance), change };
   });
 }
@@ -304,7 +307,7 @@ const SETTINGS_FILES = ['start', 'sign-in'];
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function describeInstanceChange(
-  { files, digest: desiredDigest, canReload }: DesiredState,
+  { files, digest: desiredDigest, canReload }: DesiredInstanceState,
   current: InstalledInstance | undefined,
 ): string | undefined {
   if (current === undefined) return 'install';

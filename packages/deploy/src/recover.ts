@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, listInstalledCredentials, listLostCaKeys } from './compare-secrets.ts';
-import { listInstalledKeyIds } from './credentials.ts';
+import { listInstalledRootKeyIds } from './credentials.ts';
 import { readInstalledInstances } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
 import { listLostOperatorFiles, writeOperatorFiles } from './lost-operator-files.ts';
-import { requireHosts } from './plan.ts';
+import { rejectIfKubernetes } from './plan.ts';
 import { listRootKeyIds } from './root-key/keys.ts';
 
 /**
@@ -12,10 +12,10 @@ import { listRootKeyIds } from './root-key/keys.ts';
  * @returns the recovered files, the secrets that can only be replaced, and those that differ on the hosts
  * @throws ColonnadeError `misconfigured` if the hosts are empty or belong to another installation
  */
-export async function recoverFiles(
+export async function recoverFilesFromHosts(
   site: Installation,
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
-  requireHosts(site);
+  rejectIfKubernetes(site);
   const { secrets } = site;
   // Read the hosts that have both keys first, because during a root key rotation only they have the new one.
   const hasBothKeys = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
@@ -23,7 +23,7 @@ export async function recoverFiles(
     (a, b) => hasBothKeys(b.files) - hasBothKeys(a.files),
   );
   const credentials = listInstalledCredentials(site, installed);
-  const installedKeyIds = listInstalledKeyIds(credentials);
+  const installedKeyIds = listInstalledRootKeyIds(credentials);
   if (installedKeyIds.length === 0)
     throw new ColonnadeError(
       'misconfigured',

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { getBundlePath, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
-import { writeForwardingPages } from './moved-pages.ts';
+import { writeDocsForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
 const ALWAYS_INCLUDED = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
@@ -27,14 +27,14 @@ export function listPackageFiles(): string[] {
 }
 
 /** The files that can affect a running process, which excludes the manual. */
-export function listRuntimeFiles(): string[] {
+export function listPackageFilesWithoutDocs(): string[] {
   return listPackageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
 }
 
 /** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
 export function writeRelease(folder: string): void {
   for (const file of listPackageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
-  writeForwardingPages(folder);
+  writeDocsForwardingPages(folder);
   for (const [name, source] of Object.entries(PROGRAMS)) {
     const bundle = path.relative(path.dirname(source), getBundlePath(name as ProgramName));
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });

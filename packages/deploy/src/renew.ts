@@ -1,6 +1,6 @@
 // The `--renew` option of `deploy apply` and `deploy files`.
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
-import { BRIDGE_KEY } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './ca-rotation.ts';
 import { renewCa } from './certificates.ts';
 import { isCaFile } from './credentials.ts';
@@ -11,7 +11,7 @@ import type { SecretsFolder } from './secrets.ts';
  * @param used the files in `secrets` that the installation uses
  * @throws ColonnadeError `misconfigured` if one of `renewed` cannot be regenerated
  */
-export function requireRenewable(
+export function requireRenewableSecrets(
   secrets: SecretsFolder,
   renewed: readonly string[],
   used: readonly string[],
@@ -51,7 +51,7 @@ export function renewSecrets(secrets: SecretsFolder, names: readonly string[]): 
     if (isCaCertificateFile(name)) retirePreviousCas(secrets, name);
     else if (isCaFile(name)) renewCa(secrets, name.replace(/\.key$/u, ''));
     // The bridge key is optional, so nothing else would recreate it.
-    else if (name === BRIDGE_KEY) secrets.put(name, createBridgeKey());
+    else if (name === BRIDGE_KEY_FILE) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
   }
 }

@@ -2,14 +2,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { hasFullDisk } from './hosts/checks.ts';
 import {
-  computeDesiredState,
+  computeDesiredInstanceState,
   installInstance,
   isRunning,
-  readLog,
+  readInstanceLogTail,
   restartInstance,
 } from './hosts/install.ts';
 import { findInstalledInstance, type InstalledInstance } from './hosts/installed.ts';
-import type { Release } from './hosts/release.ts';
+import type { ReleaseLocation } from './hosts/release.ts';
 import { updateInstance } from './hosts/update.ts';
 import {
   filterReachable,
@@ -21,11 +21,11 @@ import {
 } from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
 import { retryWithProgress, tryUntilTimeout } from './retry.ts';
-import { canReachNats, checkNatsStorage } from './servers/nats.ts';
+import { canReachNats, checkStalledStreams } from './servers/nats.ts';
 import { probeInstance } from './servers/probe.ts';
 
-export type Rollout = {
-  release: Release;
+export type RolloutContext = {
+  release: ReleaseLocation;
   installed: readonly InstalledInstance[];
   /** Set if a credential changes. A process that still has the old one cannot recover, so nothing waits for it. */
   replacesCredentials: boolean;
@@ -41,7 +41,7 @@ const RECOVERY_TIMEOUT_MS = 45_000;
 export async function rollOut(
   site: Installation,
   instances: readonly Instance[],
-  rollout: Rollout,
+  rollout: RolloutContext,
   onStarted?: () => Promise<void>,
 ): Promise<void> {
   const targets = filterReachable(site, instances);
@@ -78,7 +78,7 @@ export async function waitUntilReady(site: Installation, instance: Instance): Pr
     site,
     describeInstance(instance),
     () => probeInstance(site, instance),
-    async () => `. Its log: ${await readLog(site, instance)}`,
+    async () => `. Its log: ${await readInstanceLogTail(site, instance)}`,
   );
 }
 
@@ -90,12 +90,12 @@ function createFullDiskError(site: Installation, instance: Instance): ColonnadeE
   );
 }
 
-async function startTogether(site: Installation, stopped: readonly Instance[], release: Release) {
+async function startTogether(site: Installation, stopped: readonly Instance[], release: ReleaseLocation) {
   await Promise.all(
     [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, hostInstances]) => {
       const started: string[] = [];
       for (const instance of hostInstances)
-        if (await installInstance(site, instance, computeDesiredState(site, instance, release)))
+        if (await installInstance(site, instance, computeDesiredInstanceState(site, instance, release)))
           started.push(getInstanceName(instance));
       const unchanged = hostInstances.map(getInstanceName).filter((name) => !started.includes(name));
       if (started.length > 0) site.print(`${host}: started ${started.join(', ')}`);
@@ -109,7 +109,7 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
  * server whose files have not changed, because it stores nothing after a failed write until it restarts.
  * @returns the restarted processes
  */
-async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: Rollout) {
+async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: RolloutContext) {
   const timeoutMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
   if (suspects.length > 0 && timeoutMs > 0)
     site.print(`waiting for ${suspects.map(describeInstance).join(', ')}`);
@@ -118,7 +118,7 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
   );
   const stuck = suspects.filter((_, index) => failures[index] !== undefined);
   for (const instance of stuck) {
-    const desired = computeDesiredState(site, instance, rollout.release);
+    const desired = computeDesiredInstanceState(site, instance, rollout.release);
     if (!(await installInstance(site, instance, desired))) await restartInstance(site, instance);
     const failure = failures[suspects.indexOf(instance)];
     site.print(
@@ -134,9 +134,9 @@ async function isRepairCandidate(site: Installation, { part, host }: Instance): 
 }
 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */
-async function updateAndWait(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
+async function updateAndWait(site: Installation, instance: Instance, rollout: RolloutContext): Promise<void> {
   const current = findInstalledInstance(rollout.installed, instance);
-  const desired = computeDesiredState(site, instance, rollout.release, current);
+  const desired = computeDesiredInstanceState(site, instance, rollout.release, current);
   const waitsForServices =
     !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.digest;
   const services = waitsForServices ? filterReachable(site, listInstances(site, SERVICES)) : [];
@@ -157,7 +157,7 @@ async function updateAndWait(site: Installation, instance: Instance, rollout: Ro
 /** A lone NATS server that has stopped storing messages still passes its probe. */
 async function assertWorking(site: Installation, instance: Instance): Promise<void> {
   await probeInstance(site, instance);
-  if (instance.part === 'nats' && !site.isCluster) await checkNatsStorage(site);
+  if (instance.part === 'nats' && !site.isCluster) await checkStalledStreams(site);
 }
 
 /** Checks twice, so that one slow response does not make a working process look down. */
@@ -170,10 +170,10 @@ function isWorking(site: Installation, instance: Instance): Promise<boolean> {
     );
 }
 
-function isOutdated(site: Installation, instance: Instance, { release, installed }: Rollout): boolean {
+function isOutdated(site: Installation, instance: Instance, { release, installed }: RolloutContext): boolean {
   return (
     findInstalledInstance(installed, instance)?.started !==
-    computeDesiredState(site, instance, release).digest
+    computeDesiredInstanceState(site, instance, release).digest
   );
 }
 

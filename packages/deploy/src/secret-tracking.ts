@@ -1,10 +1,10 @@
 // `deploy files` cannot ask an installation which secrets it uses, so the `secrets` folder keeps a list of them.
 import { existsSync, globSync } from 'node:fs';
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
-import { BRIDGE_KEY } from './bridge-keys.ts';
+import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isCaFile } from './credentials.ts';
 import type { Installation } from './installation.ts';
-import { renewSecrets, requireRenewable } from './renew.ts';
+import { renewSecrets, requireRenewableSecrets } from './renew.ts';
 import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Lists the file names, one per line. */
@@ -14,7 +14,7 @@ const USED_SECRETS_FILE = '.used';
 export const UNUSED_KEY_ID_FILE = '.unused-root-key-id';
 
 /** Whether `deploy files` has created the root key, but has not succeeded since. */
-export const isRootKeyUnused = (site: Installation): boolean =>
+export const isRootKeyNotYetUsed = (site: Installation): boolean =>
   site.secrets.has(UNUSED_KEY_ID_FILE) &&
   site.secrets.get(UNUSED_KEY_ID_FILE) === findKeyId(site, 'root-key');
 
@@ -42,16 +42,16 @@ export function assertRootKeyNotLost(site: Installation, wasWritten: boolean): v
  * Runs `generate`, which creates missing secrets.
  * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
  */
-export function withSecretTracking<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
+export function withLostSecretGuard<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
   const { secrets, print } = site;
   const listSecrets = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(USED_SECRETS_FILE)?.split('\n');
   const before = listSecrets();
-  requireRenewable(secrets, renewed, [...before, ...(used ?? [])]);
+  requireRenewableSecrets(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
   // Otherwise `generate` would continue without this optional file, and cut off every sealed master.
-  if (lost.includes(BRIDGE_KEY)) secrets.get(BRIDGE_KEY, createBridgeKey);
+  if (lost.includes(BRIDGE_KEY_FILE)) secrets.get(BRIDGE_KEY_FILE, createBridgeKey);
   const result = generate();
   const created = listSecrets().filter((name) => !before.includes(name));
   const replaced = created.filter(
@@ -65,7 +65,12 @@ export function withSecretTracking<T>(site: Installation, renewed: readonly stri
     );
   }
   // This folder was created by an earlier release or by `apply`.
-  if (used === undefined && before.includes('redis-merger') && created.length > 0 && !isRootKeyUnused(site))
+  if (
+    used === undefined &&
+    before.includes('redis-merger') &&
+    created.length > 0 &&
+    !isRootKeyNotYetUsed(site)
+  )
     print(
       `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
 import { issueSampleCertificate } from './certificates.ts';
 import { getBridgeCertificateSpec } from './config/redis.ts';
-import { type Installation, listHosts, listInstances } from './installation.ts';
+import { type Installation, listHostsRunningPart, listInstances } from './installation.ts';
 import type { SecretsFolder } from './secrets.ts';
 
 /** The checks of Python's `ssl.create_default_context`. Expiry is left out, because it has a check of its own. */
@@ -13,13 +13,13 @@ const PYTHON_VERIFY_FLAGS =
 const GENERATED_CA_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
 
 /** Warns if Salt 3008 would reject the operator's CA, or a supplied certificate of a server that masters connect to. */
-export function warnAboutRejectedCa(site: Installation): void {
+export function warnIfSaltRejectsCa(site: Installation): void {
   const { secrets } = site;
   const authorities = splitCertificates(secrets.find('ca.crt') ?? '');
   if (authorities.every((pem) => GENERATED_CA_SUBJECT.test(new X509Certificate(pem).subject))) return;
   const servers = [
     ...listInstances(site, ['redis', 'sentinel']).map((instance) => getBridgeCertificateSpec(instance).name),
-    ...listHosts(site, 'proxy').map((host) => `proxy-${host}`),
+    ...listHostsRunningPart(site, 'proxy').map((host) => `proxy-${host}`),
   ];
   const problems = new Set([
     // OpenSSL checks a CA strictly only as part of a chain, and the first run has not issued anything yet.

@@ -1,7 +1,7 @@
 // Retires the bootstrap token when `sign_in.retire_bootstrap_token` is set. The services do their part when they start.
 import { ColonnadeError, type zWhoami } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { parseSignInFileIfRetired } from './config/sign-in.ts';
+import { parseSignInIfBootstrapRetired } from './config/sign-in.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
 import { type Installation, isBootstrapTokenRetired } from './installation.ts';
 import { callApi, findApiUrl } from './servers/http.ts';
@@ -14,7 +14,7 @@ const ADMIN_TOKEN_FILE = 'admin-token';
  * @param installed the state of the hosts; if undefined, only the `secrets` folder is consulted
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkTokenRetirement(
+export async function checkBootstrapTokenRetirement(
   site: Installation,
   renewed: readonly string[],
   installed?: readonly InstalledInstance[],
@@ -37,10 +37,13 @@ export async function checkTokenRetirement(
 
 /**
  * Checks that a restore would not bring the bootstrap token back. Needs no sign-in, and changes nothing.
- * @param installed see `checkTokenRetirement`
+ * @param installed see `checkBootstrapTokenRetirement`
  * @throws ColonnadeError `misconfigured`
  */
-export function assertTokenStaysRetired(site: Installation, installed?: readonly InstalledInstance[]): void {
+export function assertBootstrapTokenStaysRetired(
+  site: Installation,
+  installed?: readonly InstalledInstance[],
+): void {
   if (isBootstrapTokenRetired(site) || !hasRetired(site, installed)) return;
   throw createRefusal(
     'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in. After the restore, --renew admin-token can make a new one',
@@ -49,7 +52,7 @@ export function assertTokenStaysRetired(site: Installation, installed?: readonly
 
 function hasRetired({ secrets }: Installation, installed: readonly InstalledInstance[] | undefined): boolean {
   if (installed === undefined) return secrets.has('root-key.pub') && !secrets.has(ADMIN_TOKEN_FILE);
-  return installed.some(({ files }) => parseSignInFileIfRetired(files['sign-in']) !== undefined);
+  return installed.some(({ files }) => parseSignInIfBootstrapRetired(files['sign-in']) !== undefined);
 }
 
 const createRefusal = (reason: string) =>
@@ -70,7 +73,7 @@ async function requireAdminPerson(site: Installation): Promise<void> {
   }
 }
 
-export const listRetiredSecrets = (site: Installation): string[] =>
+export const listRetiredAdminTokenFiles = (site: Installation): string[] =>
   isBootstrapTokenRetired(site) && site.secrets.has(ADMIN_TOKEN_FILE) ? [ADMIN_TOKEN_FILE] : [];
 
 /**
@@ -78,7 +81,7 @@ export const listRetiredSecrets = (site: Installation): string[] =>
  * @returns messages for the operator
  */
 export function deleteRetiredAdminToken(site: Installation): string[] {
-  return listRetiredSecrets(site).map((name) => {
+  return listRetiredAdminTokenFiles(site).map((name) => {
     site.secrets.remove(name);
     return `${site.secrets.path(name)} was deleted: run "unset COLONNADE_TOKEN_FILE". Other admin tokens stay valid, and "colonnade token list" shows them.`;
   });

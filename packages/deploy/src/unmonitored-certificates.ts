@@ -1,14 +1,14 @@
 import type { Vitals } from '@colonnade/contracts';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
-import { type Installation, listHosts } from './installation.ts';
+import { type Installation, listHostsRunningPart } from './installation.ts';
 import type { Part } from './parts.ts';
 
 /** Lists the certificates in use that no service ever sees, so that they can be recorded for `colonnade health`. */
 export function listUnmonitoredCertificates(site: Installation): Vitals['certificates'] {
   const listFiles = (part: Part, prefix: string = part) =>
-    listHosts(site, part).map((host) => `${prefix}-${host}`);
+    listHostsRunningPart(site, part).map((host) => `${prefix}-${host}`);
   const listRouteFiles = (part: Part, prefix: string) =>
-    listHosts(site, part).length > 1 ? [`${prefix}s-ca`, ...listFiles(part, prefix)] : [];
+    listHostsRunningPart(site, part).length > 1 ? [`${prefix}s-ca`, ...listFiles(part, prefix)] : [];
   const files = [
     ...listFiles('proxy'),
     // In a cluster, the mergers are configured with only the Sentinels' addresses, so they don't check these.

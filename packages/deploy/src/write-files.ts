@@ -1,26 +1,26 @@
 import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { seedBridgeKey } from './bridge-keys.ts';
+import { createBridgeKeyOnFirstInstall } from './bridge-keys.ts';
 import { buildInstanceFiles } from './config/files.ts';
-import { getRuntime } from './hosts/install.ts';
+import { getHostRuntime } from './hosts/install.ts';
 import { type Installation, listInstances } from './installation.ts';
 import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { listMissingReferencedFiles } from './referenced-files.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
-import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
+import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
 import { warnAboutPreviousKeys } from './runtimes/kubernetes/root-key.ts';
-import { readRecordedKeyIds } from './runtimes/kubernetes/secrets.ts';
+import { readRecordedRootKeyIds } from './runtimes/kubernetes/secrets.ts';
 import {
   assertRootKeyNotLost,
-  isRootKeyUnused,
+  isRootKeyNotYetUsed,
   UNUSED_KEY_ID_FILE,
-  withSecretTracking,
+  withLostSecretGuard,
 } from './secret-tracking.ts';
 import { writePrivateFile } from './secrets.ts';
-import { warnAboutRejectedCa } from './strict-ca.ts';
+import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { type FileMap, prefixPaths } from './text.ts';
 
 const GITIGNORE_ALL = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
@@ -47,8 +47,8 @@ export function writeDeploymentFiles(
   }
   const { kubernetes } = site.config;
   assertRootKeyNotLost(site, isGenerated);
-  checkRootKeys(site);
-  const isNew = isRootKeyUnused(site) || !ROOT_KEY_NAMES.some((name) => hasRootKey(site, name));
+  assertRootKeysMatchConfig(site);
+  const isNew = isRootKeyNotYetUsed(site) || !ROOT_KEY_NAMES.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
   const keyId = getRootKeyId(site);
@@ -58,8 +58,8 @@ export function writeDeploymentFiles(
     site.print(
       `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
     );
-  const files = withSecretTracking(site, renewed, () => {
-    seedBridgeKey(site.secrets);
+  const files = withLostSecretGuard(site, renewed, () => {
+    createBridgeKeyOnFirstInstall(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(
@@ -79,7 +79,7 @@ export function writeDeploymentFiles(
   site.secrets.remove(UNUSED_KEY_ID_FILE);
   if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
   warnAboutOldCa(site);
-  warnAboutRejectedCa(site);
+  warnIfSaltRejectsCa(site);
   // Only warn, because the operator's own tools may supply the file.
   for (const name of listMissingReferencedFiles(site))
     site.print(`warning: colonnade.yaml names ${name}, which is missing`);
@@ -91,7 +91,7 @@ function warnAboutUnknownKey(site: Installation, gitops: string): void {
   const file = path.join(gitops, 'crypto-kms.yaml');
   if (!existsSync(file)) return;
   const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
-  if (id === undefined || readRecordedKeyIds(site).includes(id)) return;
+  if (id === undefined || readRecordedRootKeyIds(site).includes(id)) return;
   site.print(
     `warning: ${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of. Unless you meant to replace that installation, do not commit or apply these files: undo the changes, restore its "secrets" folder, and run this command again`,
   );
@@ -100,7 +100,7 @@ function warnAboutUnknownKey(site: Installation, gitops: string): void {
 function buildHostFiles(site: Installation): FileMap {
   const folders = listInstances(site).flatMap((instance) => [
     prefixPaths(instance.host + getConfigDir(instance.part), buildInstanceFiles(site, instance)),
-    prefixPaths(instance.host, getRuntime(site, instance.host).files(instance, '/opt/colonnade')),
+    prefixPaths(instance.host, getHostRuntime(site, instance.host).files(instance, '/opt/colonnade')),
   ]);
   return Object.assign({}, ...folders);
 }

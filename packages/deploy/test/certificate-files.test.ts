@@ -5,7 +5,7 @@ import { createTestCa, formatDaysFromNow } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import {
-  checkCertificates,
+  checkCertificateExpiry,
   LIST_CERTIFICATES_COMMAND,
   parseCertificateListing,
 } from '../src/certificate-files.ts';
@@ -22,7 +22,7 @@ test('names the file of the certificate that expires first, and advises by who s
 new() { openssl req -x509 -newkey ed25519 -nodes -keyout key -days $1 -subj /CN=$2; }
 printf %s "$(new 400 long)" >nats/ca.crt; { new 400 long; new 20 short; } >pillar-api/issuer-ca.crt`);
   const check = (days: number) =>
-    checkCertificates(parseCertificateListing(sh(LIST_CERTIFICATES_COMMAND), dir.path), days);
+    checkCertificateExpiry(parseCertificateListing(sh(LIST_CERTIFICATES_COMMAND), dir.path), days);
   assert.match(check(10), /^valid for (?:19|20) more days$/u);
   assert.throws(
     () => check(30),
@@ -42,9 +42,9 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
     pem: ca.issue(name, { notBefore: formatDaysFromNow(from), notAfter: formatDaysFromNow(to) }).cert,
   });
   const onSchedule = issueFile('weekly', -4, 3);
-  assert.match(checkCertificates([onSchedule], 30), /^valid for [23] more days$/u);
-  assert.throws(() => checkCertificates([issueFile('late', -6, 1)], 30), /CN=late/u);
-  assert.throws(() => checkCertificates([onSchedule, issueFile('yearly', -340, 25)], 30), /CN=yearly/u);
+  assert.match(checkCertificateExpiry([onSchedule], 30), /^valid for [23] more days$/u);
+  assert.throws(() => checkCertificateExpiry([issueFile('late', -6, 1)], 30), /CN=late/u);
+  assert.throws(() => checkCertificateExpiry([onSchedule, issueFile('yearly', -340, 25)], 30), /CN=yearly/u);
 });
 
 test('an expired CA fails only if it issued the certificate beside it', { skip }, async (t) => {
@@ -57,7 +57,7 @@ test('an expired CA fails only if it issued the certificate beside it', { skip }
   });
   const later = Date.now() + 40 * 86_400_000;
   t.mock.method(Date, 'now', () => later);
-  const checkWith = (ca: string) => checkCertificates([{ name: 'chain.crt', pem: cert + ca }], 30);
+  const checkWith = (ca: string) => checkCertificateExpiry([{ name: 'chain.crt', pem: cert + ca }], 30);
   assert.match(checkWith(unrelated.cert), /^valid for/u);
   assert.throws(() => checkWith(issuer.cert), /CN=issuer/u);
 });

@@ -6,13 +6,13 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { tempDir } from '@colonnade/test-support/temp';
-import { seedBridgeKey } from '../src/bridge-keys.ts';
+import { createBridgeKeyOnFirstInstall } from '../src/bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { extractCredentials } from '../src/credentials.ts';
 import { type InstalledInstance, listDroppedHosts } from '../src/hosts/installed.ts';
 import { listInstances, openInstallation } from '../src/installation.ts';
-import { renewSecrets, requireRenewable } from '../src/renew.ts';
+import { renewSecrets, requireRenewableSecrets } from '../src/renew.ts';
 
 const dir = await tempDir('credentials');
 after(() => dir[Symbol.asyncDispose]());
@@ -30,7 +30,7 @@ function open(hosts: string) {
 
 const site = open('a.example, b.example, c.example, d.example');
 const { secrets } = site;
-seedBridgeKey(secrets);
+createBridgeKeyOnFirstInstall(secrets);
 secrets.get('mongodb-admin');
 const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
   ...instance,
@@ -112,17 +112,17 @@ test("finds a dropped host in the proxies' configuration", () => {
 });
 
 test('explains why a file cannot be renewed', () => {
-  requireRenewable(secrets, ['ca.key', 'redis-merger', 'proxy-a.example.key'], names);
+  requireRenewableSecrets(secrets, ['ca.key', 'redis-merger', 'proxy-a.example.key'], names);
   for (const [name, reason] of [
     ['old-root-key', /could not decrypt any secret/u],
     ['masters', /deploy master/u],
     ['routes-ca.crt', /renew routes-ca\.key instead/u],
     ['redis', /uses no such file/u],
   ] as const)
-    assert.throws(() => requireRenewable(secrets, [name], names), reason);
+    assert.throws(() => requireRenewableSecrets(secrets, [name], names), reason);
   const withoutSigner = { ...secrets, has: (name: string) => name !== 'ca.key' };
   assert.throws(
-    () => requireRenewable(withoutSigner, ['proxy-a.example.key'], names),
+    () => requireRenewableSecrets(withoutSigner, ['proxy-a.example.key'], names),
     /ca\.key is not there/u,
   );
 });

@@ -4,20 +4,20 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { checkRedisUsers, checkStream } from '../src/doctor.ts';
-import { withDuration } from '../src/doctor-finding.ts';
-import { listHealthProblems } from '../src/health-problems.ts';
-import { evaluateSwap } from '../src/hosts/checks.ts';
+import { checkMastersHaveRedisUsers, checkStreamReplicasAndUsage } from '../src/doctor.ts';
+import { withSlowResponseNote } from '../src/doctor-finding.ts';
+import { fetchHealthAsDoctorWarnings } from '../src/health-problems.ts';
+import { evaluateSwapExposure } from '../src/hosts/checks.ts';
 import { evaluateConnectivity } from '../src/hosts/connectivity.ts';
 import type { Installation } from '../src/installation.ts';
-import { evaluateSealedBridge } from '../src/plain-masters.ts';
+import { evaluateUnencryptedBridgeUse } from '../src/plain-masters.ts';
 import { describeReadinessFailures } from '../src/servers/http.ts';
 import { requireSupportedNatsVersion } from '../src/servers/nats.ts';
 import { checkTokenLifetimes } from '../src/token-lifetimes.ts';
 
 test('reports a late answer as slow, and a timeout as possibly slow', () => {
   const buildTimedFinding = (ok: boolean, ms: number) =>
-    withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
+    withSlowResponseNote({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
   assert.deepEqual(buildTimedFinding(true, 4000), {
     check: 'redis',
     ok: true,
@@ -48,7 +48,7 @@ test('gives only the reasons of a service that is not ready', () => {
 test('advises only "deploy master" for a master without a Redis user', () => {
   const site = { config: {} } as Installation;
   const masters = ['east', 'west'].map((id) => ({ id, token_ids: [] }));
-  assert.throws(() => checkRedisUsers(site, masters, ['master-east']), {
+  assert.throws(() => checkMastersHaveRedisUsers(site, masters, ['master-east']), {
     message: 'no Redis user for west: run "colonnade deploy master ID"',
   });
 });
@@ -56,7 +56,7 @@ test('advises only "deploy master" for a master without a Redis user', () => {
 test("fails above 80 % of a stream that refuses messages when full, with health's advice", () => {
   const site = { hosts: ['a'], config: {} } as unknown as Installation;
   const check = (name: string, bytes: number) =>
-    checkStream(site, { config: { name, max_bytes: 100 }, state: { bytes } } as StreamInfo);
+    checkStreamReplicasAndUsage(site, { config: { name, max_bytes: 100 }, state: { bytes } } as StreamInfo);
   assert.equal(check('AUDIT', 80), '1 of 1 copy, 80 % full');
   assert.throws(() => check('AUDIT', 81), /81 % full\. When it is full, changes and merges are refused/u);
   for (const name of ['EVENTS_EXTERNAL', 'EVENTS_DEAD']) assert.match(check(name, 99), /99 % full$/u);
@@ -64,8 +64,8 @@ test("fails above 80 % of a stream that refuses messages when full, with health'
 
 test('warns about swap, unless it is in memory', () => {
   const zram = 'Filename Type Size Used Priority\n/dev/zram0 partition 8388604 0 100';
-  assert.deepEqual(evaluateSwap(zram), { ok: true, detail: 'none on disk' });
-  const { ok, warning, detail } = evaluateSwap(
+  assert.deepEqual(evaluateSwapExposure(zram), { ok: true, detail: 'none on disk' });
+  const { ok, warning, detail } = evaluateSwapExposure(
     `${zram}\n/dev/sda2 partition 1024 0 -2\n/swapfile file 1024 0 -3`,
   );
   assert.deepEqual([ok, warning], [true, true]);
@@ -84,18 +84,18 @@ test('warns about a master that sent any merger a plain request within the last 
   const line = (master: string, day: number) =>
     `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
   const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);
-  const [finding, ...others] = evaluateSealedBridge(metrics, 10 * 86_400_000);
+  const [finding, ...others] = evaluateUnencryptedBridgeUse(metrics, 10 * 86_400_000);
   assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
   assert.match(String(finding?.detail), /^west sends plain requests, the last at 1970-01-10T12:00/u);
-  assert.equal(evaluateSealedBridge(metrics, 11 * 86_400_000)[0]?.warning, undefined);
+  assert.equal(evaluateUnencryptedBridgeUse(metrics, 11 * 86_400_000)[0]?.warning, undefined);
 });
 
 test("warns while any merger answers on Salt.Box's channel", () => {
   const channel = (value: number) => `colonnade_merger_salt_box_enabled{service="pillar-merger"} ${value}\n`;
-  const [finding, ...others] = evaluateSealedBridge(channel(0) + channel(1), 0);
+  const [finding, ...others] = evaluateUnencryptedBridgeUse(channel(0) + channel(1), 0);
   assert.deepEqual([finding?.warning, others], [true, []]);
   assert.match(String(finding?.detail), /Salt\.Box's channel/u);
-  assert.equal(evaluateSealedBridge(channel(0), 0)[0]?.warning, undefined);
+  assert.equal(evaluateUnencryptedBridgeUse(channel(0), 0)[0]?.warning, undefined);
 });
 
 test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {
@@ -125,11 +125,14 @@ test("health's problems are warnings, and so is the lack of a report", async () 
   await once(api.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
   const warning = { check: 'health', ok: true, warning: true };
-  assert.deepEqual(await listHealthProblems(url, Promise.resolve({ apiToken: 'any' } as Installation)), [
-    { ...warning, detail: 'now: It broke. Fix it. Until then, these checks are unknown: token.' },
-    { ...warning, detail: 'It is slow.' },
-  ]);
-  assert.deepEqual(await listHealthProblems(url, Promise.reject(new Error('no sign-in'))), [
+  assert.deepEqual(
+    await fetchHealthAsDoctorWarnings(url, Promise.resolve({ apiToken: 'any' } as Installation)),
+    [
+      { ...warning, detail: 'now: It broke. Fix it. Until then, these checks are unknown: token.' },
+      { ...warning, detail: 'It is slow.' },
+    ],
+  );
+  assert.deepEqual(await fetchHealthAsDoctorWarnings(url, Promise.reject(new Error('no sign-in'))), [
     { ...warning, detail: 'unknown, because pillar-api gave no report: no sign-in' },
   ]);
 });

@@ -18,9 +18,9 @@ import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
 import { findTestServer, skipWithout } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { isDamageError } from '../src/backup/damage.ts';
-import { drillBackup } from '../src/backup/drill.ts';
+import { runRestoreDrill } from '../src/backup/drill.ts';
 import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
-import { decryptAllSecrets } from '../src/backup/trial-restore.ts';
+import { verifyAllSecretsDecrypt } from '../src/backup/trial-restore.ts';
 import { openInstallation } from '../src/index.ts';
 import { readOutput, startProgram } from '../src/program.ts';
 import { computeDigest } from '../src/text.ts';
@@ -69,7 +69,7 @@ test('an unusable temporary folder fails the test restore but keeps the proof', 
   site.print = () => {
     process.env.TMPDIR = path.join(dir, 'missing');
   };
-  await assert.rejects(drillBackup(site, dir), {
+  await assert.rejects(runRestoreDrill(site, dir), {
     code: 'unavailable',
     message: /could not check the estate/u,
   });
@@ -79,7 +79,7 @@ test('an unusable temporary folder fails the test restore but keeps the proof', 
 test('an interrupted check keeps the proof', needsNats, async (t) => {
   const { site, dir, stop, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
   site.print = () => stop.abort();
-  await assert.rejects(drillBackup(site, dir), { name: 'AbortError' });
+  await assert.rejects(runRestoreDrill(site, dir), { name: 'AbortError' });
   assert.equal(isProven(), true);
 });
 
@@ -87,13 +87,13 @@ test('a file that cannot be read keeps the proof, and a missing one loses it', n
   const { site, dir, estate, isProven } = await prepare(t);
   await rm(estate);
   await symlink(estate, estate);
-  await assert.rejects(drillBackup(site, dir), {
+  await assert.rejects(runRestoreDrill(site, dir), {
     code: 'unavailable',
     message: /could not read estate\.db/u,
   });
   assert.equal(isProven(), true);
   await rm(estate);
-  await assert.rejects(drillBackup(site, dir), { code: 'unprocessable', message: /Missing or changed/u });
+  await assert.rejects(runRestoreDrill(site, dir), { code: 'unprocessable', message: /Missing or changed/u });
   assert.equal(isProven(), false);
 });
 
@@ -112,7 +112,7 @@ const ESTATE_CORRUPTIONS: Record<string, (estate: string) => Promise<void>> = {
 for (const [label, corrupt] of Object.entries(ESTATE_CORRUPTIONS)) {
   test(`an estate that ${label} loses its proof`, needsNats, async (t) => {
     const { site, dir, isProven } = await prepare(t, corrupt);
-    await assert.rejects(drillBackup(site, dir), {
+    await assert.rejects(runRestoreDrill(site, dir), {
       code: 'unprocessable',
       message: /failed the check of the estate/u,
     });
@@ -122,7 +122,7 @@ for (const [label, corrupt] of Object.entries(ESTATE_CORRUPTIONS)) {
 
 test('a backup without keys loses its proof', needsNats, async (t) => {
   const { site, dir, isProven } = await prepare(t);
-  await assert.rejects(drillBackup(site, dir), {
+  await assert.rejects(runRestoreDrill(site, dir), {
     code: 'unprocessable',
     message: /failed the check of the keys/u,
   });
@@ -147,7 +147,7 @@ test('decrypts structured values and secrets with ordered keys', async () => {
     await using store = await openSqliteStore({ path: estate });
     await store.write({ by: 'ann', atMs: 0, mutations, events: [] });
   }
-  assert.equal(await decryptAllSecrets(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
+  assert.equal(await verifyAllSecretsDecrypt(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
 });
 
 test('counts a broken archive as damage, but not a full disk, a missing program or an unknown error', async () => {

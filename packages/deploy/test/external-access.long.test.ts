@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { parse } from 'yaml';
 import { ensureCertificate } from '../src/certificates.ts';
-import { buildExchangeFiles } from '../src/config/nats.ts';
+import { buildExchangeServerFiles } from '../src/config/nats.ts';
 import type { Installation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
 import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
@@ -58,7 +58,7 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test("the exchange's certificate has every name that clients use", async () => {
     const site = await open({ outside: { exchange: { address: 'events.example', allow } } });
-    const issued = new X509Certificate(String(buildExchangeFiles(site, EXCHANGE)['tls.crt']));
+    const issued = new X509Certificate(String(buildExchangeServerFiles(site, EXCHANGE)['tls.crt']));
     for (const name of ['events.example', 'localhost', 'exchange.pillars.svc.cluster.local'])
       assert.equal(issued.checkHost(name), name);
   });
@@ -71,6 +71,6 @@ describe('access from outside a Kubernetes cluster', () => {
       'pillars.example',
     ]);
     site.secrets.remove('ca.key');
-    assert.equal(buildExchangeFiles(site, EXCHANGE)['tls.crt'], suppliedCertificate['tls.crt']);
+    assert.equal(buildExchangeServerFiles(site, EXCHANGE)['tls.crt'], suppliedCertificate['tls.crt']);
   });
 });

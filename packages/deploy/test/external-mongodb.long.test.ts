@@ -10,7 +10,7 @@ import { MongoClient } from 'mongodb';
 import { getExternalMongodbLocation, MONGODB_ACCOUNTS } from '../src/config/external-mongodb.ts';
 import { openInstallation } from '../src/installation.ts';
 import {
-  checkExternalEstate,
+  assertExternalDatabaseMatchesHosts,
   requireEmptyDatabase,
   requireExternalMongodbUsers,
 } from '../src/servers/external-mongodb.ts';
@@ -41,14 +41,17 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
 
   await t.test("may hold another program's collections", async () => {
     await db.collection('orders').insertOne({ total: 3 });
-    await checkExternalEstate(site, [], []);
+    await assertExternalDatabaseMatchesHosts(site, [], []);
     await requireEmptyDatabase(site);
   });
 
   await t.test('is refused if one of them is named pillars', async () => {
     await db.collection('pillars').insertOne({ height: 3 });
     const message = /^nothing was changed: shop\.pillars holds another program's .*choose another database/u;
-    await assert.rejects(checkExternalEstate(site, [], []), { code: 'misconfigured', message });
+    await assert.rejects(assertExternalDatabaseMatchesHosts(site, [], []), {
+      code: 'misconfigured',
+      message,
+    });
     await assert.rejects(requireEmptyDatabase(site), { code: 'misconfigured', message });
     assert.equal((await db.collections()).length, 2);
     assert.equal(await db.collection('pillars').countDocuments({ height: 3 }), 1);

@@ -10,10 +10,10 @@ import { parse, parseAllDocuments } from 'yaml';
 import { STATE_FOLDER_SERVICES } from '../src/backup/manifest.ts';
 import { renderScrapeConfig } from '../src/client-configs.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { computeDesiredState } from '../src/hosts/install.ts';
-import { prepareSecrets } from '../src/hosts/prepare.ts';
-import { isKernelIncompatible } from '../src/hosts/requirements.ts';
-import { openInstallation, runDoctor, verifyBackup, writeDeploymentFiles } from '../src/index.ts';
+import { computeDesiredInstanceState } from '../src/hosts/install.ts';
+import { createMissingSecrets } from '../src/hosts/prepare.ts';
+import { isKernelIncompatibleWithMongodb } from '../src/hosts/requirements.ts';
+import { openInstallation, runDoctor, verifyBackupChecksums, writeDeploymentFiles } from '../src/index.ts';
 import { getInstanceName, type Instance, listInstances } from '../src/installation.ts';
 import { findMasterBridgeKey } from '../src/masters.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } from '../src/parts.ts';
@@ -191,7 +191,7 @@ test('commands reject a folder that they did not create', async (t) => {
   const site = await createSite(t, ONE_HOST, false);
   assert.throws(() => writeDeploymentFiles(site, site.dir), /has other files/u);
   await assert.rejects(runDoctor(site, 1000), /admin-token is missing/u);
-  await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
+  await assert.rejects(verifyBackupChecksums(site.dir), /not a complete backup/u);
 });
 
 test('each NATS of a cluster has its own name, a monitoring port, and routes with TLS and a password', async (t) => {
@@ -233,13 +233,13 @@ test('containers ask for 65,536 open files, unless open_files says otherwise', a
 test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const nats = { part: 'nats', host } as const;
-  const { files, units } = computeDesiredState(site, nats, { folder: '/' });
+  const { files, units } = computeDesiredInstanceState(site, nats, { folder: '/' });
   const canReloadAfter = (changed: FileMap, startedWith: object = units) => {
     const current = {
       files: { ...files, ...changed },
       started: computeDigest([{ ...files, ...changed }, startedWith]),
     };
-    return computeDesiredState(site, nats, { folder: '/' }, current).canReload;
+    return computeDesiredInstanceState(site, nats, { folder: '/' }, current).canReload;
   };
   const editConfig = (pattern: RegExp, text: string) => ({
     'nats.conf': files['nats.conf']?.replace(pattern, text) ?? '',
@@ -298,7 +298,7 @@ test('instances places services under systemd and Compose without changing the f
   writeDeploymentFiles(before, out);
   writeDeploymentFiles(site, out);
   const getDigest = (installation: typeof site, instance: Instance) =>
-    computeDesiredState(installation, instance, { folder: '/' }).digest;
+    computeDesiredInstanceState(installation, instance, { folder: '/' }).digest;
   const restarted = listInstances(before).filter(
     (instance) => getDigest(before, instance) !== getDigest(site, instance),
   );
@@ -393,14 +393,17 @@ test('no host file keeps the default of a port that colonnade.yaml changes', asy
 
 test('all servers but MongoDB get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
-  const before = computeDesiredState(site, { part: 'sentinel', host }, { folder: '/' });
+  const before = computeDesiredInstanceState(site, { part: 'sentinel', host }, { folder: '/' });
   site.facts.set(host, {
     redisVersion: 'Valkey server v=9.1.0 sha=0:0',
     addresses: new Map([['b.example', '192.0.2.2']]),
   });
-  assert.equal(computeDesiredState(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts, undefined);
+  assert.equal(
+    computeDesiredInstanceState(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts,
+    undefined,
+  );
   for (const part of ['sentinel', 'redis', 'nats', 'proxy'] as const) {
-    const { files, units, digest } = computeDesiredState(site, { part, host }, { folder: '/' });
+    const { files, units, digest } = computeDesiredInstanceState(site, { part, host }, { folder: '/' });
     assert.match(String(files.hosts), /^192\.0\.2\.2 b\.example$/mu);
     assert.ok(
       Object.values(units).join().includes(`BindReadOnlyPaths=/etc/colonnade/${part}/hosts:/etc/hosts`),
@@ -422,11 +425,11 @@ test('all servers but MongoDB get the addresses of named hosts, and Valkey gets 
 });
 
 test('detects the kernels on which MongoDB 8 does not start', () => {
-  assert.equal(isKernelIncompatible('db version v8.0.32', '7.0.0'), true);
-  assert.equal(isKernelIncompatible('mongo:8.0', '6.19.1'), true);
-  assert.equal(isKernelIncompatible('mongo:7.0', '7.0.0'), false);
-  assert.equal(isKernelIncompatible('mongo:8.0', '6.8.0'), false);
-  assert.equal(isKernelIncompatible('mongo:8.0', '7.0.14'), false);
+  assert.equal(isKernelIncompatibleWithMongodb('db version v8.0.32', '7.0.0'), true);
+  assert.equal(isKernelIncompatibleWithMongodb('mongo:8.0', '6.19.1'), true);
+  assert.equal(isKernelIncompatibleWithMongodb('mongo:7.0', '7.0.0'), false);
+  assert.equal(isKernelIncompatibleWithMongodb('mongo:8.0', '6.8.0'), false);
+  assert.equal(isKernelIncompatibleWithMongodb('mongo:8.0', '7.0.14'), false);
 });
 
 test('pods write no core dumps, and their volumes, ports and metrics follow colonnade.yaml', async (t) => {
@@ -469,14 +472,14 @@ test('a new installation gets a bridge key, but an upgraded one does not', async
   const { secrets } = site;
   const merger = () => buildInstanceFiles(site, { part: 'pillar-merger', host });
   const api = () => String(buildInstanceFiles(site, { part: 'pillar-api', host }).start);
-  prepareSecrets(site);
+  createMissingSecrets(site);
   const key = secrets.get('bridge-key');
   assert.equal(merger()['bridge-key'], key);
   assert.ok(api().includes(`BRIDGE_PUBLIC_KEY='${derivePublicBridgeKey(key, 'the key')}'`));
   secrets.put('old-bridge-key', createBridgeKey());
   assert.match(String(merger().start), /BRIDGE_KEY_FILES='\S+\/bridge-key,\S+\/old-bridge-key'/u);
   for (const name of ['bridge-key', 'old-bridge-key']) secrets.remove(name);
-  prepareSecrets(site);
+  createMissingSecrets(site);
   assert.doesNotMatch(merger().start + api(), /BRIDGE_/u);
 });
 

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { preparePrograms } from '../src/hosts/prepare.ts';
+import { installProgramsOrPullImages } from '../src/hosts/prepare.ts';
 import { openInstallation } from '../src/installation.ts';
 import { SERVER_PROGRAMS } from '../src/parts.ts';
 import { createComposeRuntime } from '../src/runtimes/compose.ts';
@@ -29,7 +29,7 @@ esac`;
   const site = openInstallation(file, { version: '1', signal: t.signal, print, createSecrets: true });
   const host = String(site.hosts[0]);
   site.facts.set(host, { redisVersion: '', addresses: new Map() });
-  await preparePrograms(site, { folder: '/' });
+  await installProgramsOrPullImages(site, { folder: '/' });
   return [...messages, ...Object.values(createComposeRuntime(site, host).files({ part: 'redis' }, '/'))].join(
     '\n',
   );

@@ -11,7 +11,7 @@ import { runShellIn } from '@colonnade/test-support/protectors';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { parse, parseAllDocuments } from 'yaml';
-import { openClusterSource, restoreInCluster } from '../src/backup/kubernetes.ts';
+import { openKubernetesBackupSource, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
@@ -290,7 +290,7 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 *' check') [ -e accepted ] ;;`,
     );
     const messages: string[] = [];
-    await using source = await openClusterSource(folder.open(messages));
+    await using source = await openKubernetesBackupSource(folder.open(messages));
     await assert.rejects(source.check());
     assert.equal(messages.join(), '');
     await folder.sh('touch accepted');

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { parseAllDocuments } from 'yaml';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { listHosts, openInstallation } from '../src/installation.ts';
+import { listHostsRunningPart, openInstallation } from '../src/installation.ts';
 import { type Part, STATE_ROOT } from '../src/parts.ts';
 import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
 import { parseQuantity } from '../src/runtimes/kubernetes/pod-settings.ts';
@@ -46,7 +46,9 @@ async function openFolder(t: TestContext) {
     const site = open(keys);
     for (const name of ['node', 'mongod'])
       writePrivateFile(getPath(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
-    const script = String(buildInstanceFiles(site, { part, host: String(listHosts(site, part)[0]) }).start);
+    const script = String(
+      buildInstanceFiles(site, { part, host: String(listHostsRunningPart(site, part)[0]) }).start,
+    );
     const env = { PATH: `${getPath('bin')}:${process.env.PATH}`, POD_NAME: `${part}-${pod}`, ...variables };
     const cwd = new URL('../../..', import.meta.url);
     writePrivateFile(getPath(`${part}/.keep`), '');

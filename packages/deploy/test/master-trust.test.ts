@@ -6,7 +6,7 @@ import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { buildRedisFiles, buildSentinelFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
-import { listMastersLosingTrust, listMastersWithOldCa } from '../src/master-trust.ts';
+import { listMastersRejectingNewCertificates, listMastersWithOldCa } from '../src/master-trust.ts';
 import { renewSecrets } from '../src/renew.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
 
@@ -52,22 +52,25 @@ test('a master without a copy of the CA counts only after the CA has changed', {
 
 test('a master is cut off only if Redis or a Sentinel gets a new certificate', { skip }, async (t) => {
   const { site, secrets, copyCaToMaster } = await install(t);
-  assert.deepEqual(listMastersLosingTrust(site, ['redis-a.example.key']), []);
-  assert.deepEqual(listMastersLosingTrust(site, ['ca.key']), []);
-  assert.deepEqual(listMastersLosingTrust(site, ['ca.key', 'redis-a.example.key']), ['east', 'west']);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['redis-a.example.key']), []);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['ca.key']), []);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['ca.key', 'redis-a.example.key']), [
+    'east',
+    'west',
+  ]);
   renewSecrets(secrets, ['ca.key']);
   copyCaToMaster('east');
-  assert.deepEqual(listMastersLosingTrust(site, ['nats-a.example.crt']), []);
-  assert.deepEqual(listMastersLosingTrust(site, ['redis-b.example.crt']), ['west']);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['nats-a.example.crt']), []);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['redis-b.example.crt']), ['west']);
   secrets.remove('sentinel-c.example.crt');
-  assert.deepEqual(listMastersLosingTrust(site, []), ['west']);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, []), ['west']);
 });
 
 test('a certificate that expires within 60 days also counts as new', { skip }, async (t) => {
   const { site, secrets } = await install(t);
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
-  assert.deepEqual(listMastersLosingTrust(site, []), ['east', 'west']);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, []), ['east', 'west']);
 });
 
 test('deploy files warns about each master with an old CA', { skip }, async (t) => {

@@ -8,10 +8,10 @@ import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { restoreOperatorFiles } from '../src/backup/operator-files.ts';
-import { seedBridgeKey } from '../src/bridge-keys.ts';
+import { createBridgeKeyOnFirstInstall } from '../src/bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { computeDesiredState } from '../src/hosts/install.ts';
+import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
 import { listInstances, openInstallation } from '../src/installation.ts';
 import {
@@ -56,7 +56,7 @@ async function install(t: TestContext) {
     print: (text) => messages.push(text),
     createSecrets: true,
   });
-  seedBridgeKey(site.secrets);
+  createBridgeKeyOnFirstInstall(site.secrets);
   site.secrets.put('oidc-client-secret', 'from-the-issuer');
   const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
     ...instance,
@@ -110,7 +110,7 @@ test('apply reports a hook that it removes', { skip }, async (t) => {
   ]);
   const runner = installed.find(({ part }) => part === 'hook-runner') as InstalledInstance;
   assert.equal(
-    describeInstanceChange(computeDesiredState(site, runner, { folder: '/opt' }), runner),
+    describeInstanceChange(computeDesiredInstanceState(site, runner, { folder: '/opt' }), runner),
     'restart: its settings changed; hooks.d/pillar-changed/10-note removed',
   );
 });

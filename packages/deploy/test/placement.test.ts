@@ -14,9 +14,9 @@ import {
 import type { BackupManifest } from '../src/backup/manifest.ts';
 import { renderScrapeConfig } from '../src/client-configs.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { assertAuditRolesUnchanged } from '../src/hosts/audit-roles.ts';
-import { adviseOnHooks } from '../src/hosts/hooks.ts';
-import { computeDesiredState } from '../src/hosts/install.ts';
+import { assertAuditLogHostsNotSwapped } from '../src/hosts/audit-roles.ts';
+import { adviseOnMismatchedHooks } from '../src/hosts/hooks.ts';
+import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
 import { getReachableApiUrl } from '../src/hosts/missing-hosts.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
@@ -93,7 +93,7 @@ test('refuses to move a service if all of its new hosts are unreachable', { skip
 test('an audit log can move, but not change its role', { skip }, async (t) => {
   const installed = buildInstalled(await createSite(t, THREE_HOSTS), 'audit-sink');
   const moveTo = async (hosts: string) =>
-    assertAuditRolesUnchanged(
+    assertAuditLogHostsNotSwapped(
       await createSite(t, `${THREE_HOSTS}instances: {audit-sink: [${hosts}]}`),
       installed,
     );
@@ -179,17 +179,20 @@ test('doctor tells a runner that missed an apply from one that was changed by ha
   mkdirSync(path.join(site.dir, 'hooks.d/pillar-changed'), { recursive: true });
   writeFileSync(path.join(site.dir, 'hooks.d/pillar-changed/10-note'), '#!/bin/sh\n', { mode: 0o755 });
   const current = buildInstalled(site, 'hook-runner');
-  assert.match(adviseOnHooks(site, [...previous.slice(0, 1), ...current.slice(1)]), /deployed to a: run/u);
-  assert.match(adviseOnHooks(site, current), /delete the others/u);
+  assert.match(
+    adviseOnMismatchedHooks(site, [...previous.slice(0, 1), ...current.slice(1)]),
+    /deployed to a: run/u,
+  );
+  assert.match(adviseOnMismatchedHooks(site, current), /delete the others/u);
 });
 
 test('a Sentinel keeps running if only its permissions changed', { skip }, async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const sentinel = { part: 'sentinel', host: 'a' } as const;
-  const { files, units } = computeDesiredState(site, sentinel, { folder: '/' });
+  const { files, units } = computeDesiredInstanceState(site, sentinel, { folder: '/' });
   const canReloadAfter = (changed: FileMap) => {
     const previousFiles = { ...files, ...changed };
-    return computeDesiredState(
+    return computeDesiredInstanceState(
       site,
       sentinel,
       { folder: '/' },
@@ -215,7 +218,9 @@ test('events get their own processes on any host, which share the files of pilla
     ['a pillar-api', 'a pillar-api-events-1', 'b pillar-api-events-1', 'b pillar-api-events-2'],
   );
   assert.ok(listPartsOnHost(site, 'b').includes('pillar-api'));
-  const { files, units } = computeDesiredState(site, instances[3] ?? assert.fail(), { folder: '/opt' });
+  const { files, units } = computeDesiredInstanceState(site, instances[3] ?? assert.fail(), {
+    folder: '/opt',
+  });
   assert.match(Object.values(units).join(), /Environment=API_ROLE=events\nEnvironment=HTTP_PORT=9200\n/u);
   assert.match(String(files.start), /\{HTTP_PORT:-9000\}.*\{API_ROLE:-api\}/su);
   assert.match(renderScrapeConfig(site), /__param_events: "2"\s+instance: "?b\/pillar-api-events-2/u);

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { findFreePort, startChild } from '@colonnade/embedded/servers';
-import { createHealth, createMetrics, createOpsRoutes } from '@colonnade/service-kit';
+import { createMetrics, createOpsRoutes, createReadinessTracker } from '@colonnade/service-kit';
 import { skipWithoutProxy } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -20,7 +20,7 @@ const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
 
 /** Imitates a pillar-api. It serves the real `/healthz`, and answers everything else with its name. */
 function createApi(name: string) {
-  const health = createHealth();
+  const health = createReadinessTracker();
   const livenessRoute = createOpsRoutes(health, createMetrics('pillar-api')).find(
     (route) => route.path === '/healthz',
   );

@@ -12,8 +12,8 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { buildGatewayFiles } from '../src/config/gateway.ts';
-import { BRIDGE_NAME, buildRedisAclLines } from '../src/config/redis.ts';
-import { type Installation, listHosts } from '../src/installation.ts';
+import { buildRedisAclLines, REDIS_SENTINEL_SERVICE_NAME } from '../src/config/redis.ts';
+import { type Installation, listHostsRunningPart } from '../src/installation.ts';
 import { createPod, type LocalPod, openLocalSite } from './local-pods.ts';
 
 const GATEWAY = '127.0.0.9';
@@ -23,7 +23,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   const pods = { redis: [] as LocalPod[], sentinel: [] as LocalPod[] };
   let site: Installation;
 
-  const getTlsOptions = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE_NAME });
+  const getTlsOptions = () => ({ ca: site.secrets.get('ca.crt'), servername: REDIS_SENTINEL_SERVICE_NAME });
   const mountUsers = ({ root }: LocalPod) =>
     writeFile(`${root}/secret/0.users.acl`, `${buildRedisAclLines(site).join('\n')}\n`);
 
@@ -78,7 +78,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     ]);
     const PATH = await findPrograms();
     for (const part of ['redis', 'sentinel'] as const) {
-      for (const [index, host] of listHosts(site, part).entries()) {
+      for (const [index, host] of listHostsRunningPart(site, part).entries()) {
         const pod = await createPod(stack, part, index, buildInstanceFiles(site, { part, host }), { PATH });
         for (const file of ['secret/owner', 'state/.owner']) await writeFile(`${pod.root}/${file}`, 'ours\n');
         await mountUsers(pod);
@@ -177,10 +177,16 @@ for (const size of ['small', 'standard']) {
     const server = (await findTestServer('redis')).path;
     await writeFile(`${PATH}/redis-server`, `#!/bin/sh\nexec '${server}' "$@"\n`, { mode: 0o755 });
     const create = (part: 'redis' | 'sentinel') =>
-      createPod(stack, part, 0, buildInstanceFiles(site, { part, host: String(listHosts(site, part)[0]) }), {
-        PATH,
-        FILES_DIGEST: 'ours',
-      });
+      createPod(
+        stack,
+        part,
+        0,
+        buildInstanceFiles(site, { part, host: String(listHostsRunningPart(site, part)[0]) }),
+        {
+          PATH,
+          FILES_DIGEST: 'ours',
+        },
+      );
     const pod = await create('redis');
     const users = `${buildRedisAclLines(site).join('\n')}\n`;
     await writeFile(`${pod.root}/state/.owner`, 'ours');

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listRuntimeFiles } from '../src/release-files.ts';
+import { listPackageFilesWithoutDocs } from '../src/release-files.ts';
 
 test('changing the manual does not count as a new release', () => {
-  const files = listRuntimeFiles();
+  const files = listPackageFilesWithoutDocs();
   for (const file of ['package.json', 'infra/nats/colonnade.conf']) assert.ok(files.includes(file), file);
   assert.deepEqual(
     files.filter((file) => /^docs\/|README|CHANGELOG/u.test(file)),

@@ -11,10 +11,10 @@ import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { requirePreviousCaStepApplied } from '../src/ca-rotation.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { BRIDGE_NAME } from '../src/config/redis.ts';
+import { REDIS_SENTINEL_SERVICE_NAME } from '../src/config/redis.ts';
 import { extractCredentials } from '../src/credentials.ts';
 import { openInstallation } from '../src/installation.ts';
-import { listMastersLosingTrust } from '../src/master-trust.ts';
+import { listMastersRejectingNewCertificates } from '../src/master-trust.ts';
 import type { FileMap } from '../src/text.ts';
 import { listUnmonitoredCertificates } from '../src/unmonitored-certificates.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
@@ -46,16 +46,16 @@ async function performHandshake(files: FileMap, name: string, client: tls.Connec
 test('a master can verify Redis after every step, and the old CA is gone at the end', { skip }, async (t) => {
   const { site, deploy } = await install(t);
   const connect = (redis: FileMap, ca: string | undefined) =>
-    performHandshake(redis, 'tls', { ca, servername: BRIDGE_NAME });
+    performHandshake(redis, 'tls', { ca, servername: REDIS_SENTINEL_SERVICE_NAME });
   const old = deploy('redis');
   site.secrets.put('masters/east/users.acl', 'user master-east');
 
   const trusting = deploy('redis', 'ca.key');
   await connect(trusting, old['ca.crt']);
   await connect(trusting, trusting['ca.crt']);
-  assert.deepEqual(listMastersLosingTrust(site, ['ca.crt']), ['east']);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['ca.crt']), ['east']);
   site.secrets.put('masters/east/ca.crt', site.secrets.get('ca.crt'));
-  assert.deepEqual(listMastersLosingTrust(site, ['ca.crt']), []);
+  assert.deepEqual(listMastersRejectingNewCertificates(site, ['ca.crt']), []);
 
   const reissued = deploy('redis', 'ca.crt');
   await connect(reissued, trusting['ca.crt']);

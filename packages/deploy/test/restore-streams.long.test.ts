@@ -6,7 +6,7 @@ import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { loadStreams, saveStreams } from '../src/backup/streams.ts';
+import { restoreStreams, saveStreams } from '../src/backup/streams.ts';
 import type { Installation } from '../src/installation.ts';
 import { withNats } from '../src/servers/nats.ts';
 
@@ -30,10 +30,10 @@ test('a restore names every stream that is in the way before it restores the fir
     for (const name of ['AUDIT', ...existingStreams]) await streams.add({ name });
     await saveStreams(site, dir.path);
     await streams.delete('AUDIT');
-    await assert.rejects(loadStreams(site, dir.path, true), /already has AUDIT_DEAD, EVENTS/u);
+    await assert.rejects(restoreStreams(site, dir.path, true), /already has AUDIT_DEAD, EVENTS/u);
     assert.deepEqual(await Array.fromAsync(streams.names()), existingStreams);
     for (const name of existingStreams) await streams.delete(name);
-    await loadStreams(site, dir.path, true);
+    await restoreStreams(site, dir.path, true);
     assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...existingStreams]);
   });
 });

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
-import { computeDesiredState } from '../src/hosts/install.ts';
+import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import { type Instance, openInstallation } from '../src/installation.ts';
 import { rollOut } from '../src/roll-out.ts';
 
@@ -42,7 +42,7 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
   const servers = Object.keys(freeKib).map((host): Instance => ({ part: 'nats', host }));
   const release = { folder: '/opt/colonnade/test' };
   const installed = servers.map((nats) => {
-    const { files, digest } = computeDesiredState(site, nats, release);
+    const { files, digest } = computeDesiredInstanceState(site, nats, release);
     return { ...nats, files, started: digest };
   });
   // With a new credential, a restart would come without a wait.

@@ -13,12 +13,12 @@ import { createRecoveryKey, ROOT_KEY_RECIPES_DIR, runShellIn } from '@colonnade/
 import { tempDir } from '@colonnade/test-support/temp';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { readManifest, writeManifest } from '../src/backup/manifest.ts';
-import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
+import { requireRootKey, saveEncryptedRootKeys } from '../src/backup/root-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildRootKeySettings, getTpmFileName, TPM_FAILURE_FILE } from '../src/config/root-key.ts';
 import { buildServiceFiles } from '../src/config/services.ts';
-import { checkPlainKeys } from '../src/doctor.ts';
-import { getRuntime } from '../src/hosts/install.ts';
+import { checkLeftoverPlainRootKeys } from '../src/doctor.ts';
+import { getHostRuntime } from '../src/hosts/install.ts';
 import {
   deletePlainKeys,
   type Installation,
@@ -27,12 +27,12 @@ import {
   writeDeploymentFiles,
 } from '../src/index.ts';
 import { evaluateTpmBinding } from '../src/root-key/check-protector.ts';
-import { adviseOnUnwrap, buildUnwrapTrialScript } from '../src/root-key/hosts.ts';
+import { adviseOnUnwrapFailure, buildUnwrapTrialScript } from '../src/root-key/hosts.ts';
 import { getRootKeyId, loadRootKey } from '../src/root-key/keys.ts';
-import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
+import { assertRootKeysMatchConfig, protectRootKeys } from '../src/root-key/protect.ts';
 import { callApi } from '../src/servers/http.ts';
 import { computeDigest } from '../src/text.ts';
-import { assertTokenStaysRetired, checkTokenRetirement } from '../src/token-retirement.ts';
+import { assertBootstrapTokenStaysRetired, checkBootstrapTokenRetirement } from '../src/token-retirement.ts';
 
 const SYSTEMD = { hosts: ['a'] };
 const COMPOSE = { hosts: ['a'], image: 'i' };
@@ -63,7 +63,7 @@ async function prepare(t: TestContext) {
 }
 
 function protect(site: Installation): void {
-  checkRootKeys(site);
+  assertRootKeysMatchConfig(site);
   protectRootKeys(site);
 }
 
@@ -87,9 +87,12 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       );
       writeDeploymentFiles(open(protectedConfig, 'recovery'), getPath('out'));
       assert.equal(await findCopies(), './secrets/root-key');
-      assert.match(String(checkPlainKeys(open(protectedConfig))[0]?.detail), /root-key is still there/u);
+      assert.match(
+        String(checkLeftoverPlainRootKeys(open(protectedConfig))[0]?.detail),
+        /root-key is still there/u,
+      );
       deletePlainKeys(open(protectedConfig));
-      assert.deepEqual(checkPlainKeys(open(protectedConfig)), []);
+      assert.deepEqual(checkLeftoverPlainRootKeys(open(protectedConfig)), []);
       writeDeploymentFiles(open(protectedConfig), getPath('out'));
       assert.equal(await findCopies(), '');
       assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
@@ -115,7 +118,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   test('a trial in Compose differs from the service only in its files and lifecycle', async (t) => {
     const { commands, open } = await prepare(t);
-    const runtime = getRuntime(open({ ...COMPOSE, root_key: commands }), 'a');
+    const runtime = getHostRuntime(open({ ...COMPOSE, root_key: commands }), 'a');
     const parseService = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
     const real = parseService(runtime.files({ part: 'crypto-kms' }, '/'));
     assert.deepEqual(parseService(runtime.trial('crypto-kms', '/').files), {
@@ -138,7 +141,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     );
     const before = openWithSignIn({ people });
     const after = openWithSignIn({ people, ...retire });
-    await checkTokenRetirement(after, []);
+    await checkBootstrapTokenRetirement(after, []);
     writeDeploymentFiles(before, getPath('out'));
     writeDeploymentFiles(after, getPath('out'));
     assert.equal(await sh(`grep -rlF ${before.secrets.adminToken()} out || [ $? = 1 ]`), '');
@@ -148,22 +151,28 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const kms = buildInstalled(after, 'crypto-kms');
     const api = buildInstalled(before, 'pillar-api');
     // An interrupted run needs no sign-in.
-    await checkTokenRetirement(after, [], [kms, api]);
-    await assert.rejects(checkTokenRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
-    await assert.rejects(checkTokenRetirement(before, [], [kms, api]), /the bootstrap token is retired/u);
-    await checkTokenRetirement(before, ['admin-token'], [kms]);
-    assert.throws(() => assertTokenStaysRetired(before, [kms, api]), /After the restore/u);
-    assertTokenStaysRetired(before, [api]);
-    assertTokenStaysRetired(before);
+    await checkBootstrapTokenRetirement(after, [], [kms, api]);
+    await assert.rejects(
+      checkBootstrapTokenRetirement(after, ['admin-token'], [kms]),
+      /colonnade deploy login/u,
+    );
+    await assert.rejects(
+      checkBootstrapTokenRetirement(before, [], [kms, api]),
+      /the bootstrap token is retired/u,
+    );
+    await checkBootstrapTokenRetirement(before, ['admin-token'], [kms]);
+    assert.throws(() => assertBootstrapTokenStaysRetired(before, [kms, api]), /After the restore/u);
+    assertBootstrapTokenStaysRetired(before, [api]);
+    assertBootstrapTokenStaysRetired(before);
     for (const text of ['', '{"url":', 'null']) {
       const damaged = { ...kms, files: { ...kms.files, 'sign-in': text } };
-      await checkTokenRetirement(after, [], [damaged, kms]);
+      await checkBootstrapTokenRetirement(after, [], [damaged, kms]);
       assert.ok(listInstalledCredentials(after, [damaged]).every(({ name }) => name !== 'doctor-key'));
     }
     const credentials = listInstalledCredentials(after, [kms, api]);
     after.secrets.remove('admin-token');
-    assert.throws(() => assertTokenStaysRetired(before), /After the restore/u);
-    assertTokenStaysRetired(after);
+    assert.throws(() => assertBootstrapTokenStaysRetired(before), /After the restore/u);
+    assertBootstrapTokenStaysRetired(after);
     after.secrets.put('doctor-key', 'another');
     const { lost, changed } = compareSecrets(after, credentials);
     assert.deepEqual([lost, changed], [[], ['doctor-key']]);
@@ -214,7 +223,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   test("only crypto-kms and its trial can reach an HSM's devices", async (t) => {
     const { commands, open, openProtected } = await prepare(t);
     const devices = ['/dev/hsm0', 'char-usb_device'];
-    const runtime = getRuntime(openProtected(undefined, { devices }), 'a');
+    const runtime = getHostRuntime(openProtected(undefined, { devices }), 'a');
     for (const files of [
       runtime.files({ part: 'crypto-kms' }, '/'),
       runtime.trial('crypto-kms', '/').files,
@@ -285,7 +294,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { getPath, open, openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);
-    saveRootKeys(site, getPath('backup'));
+    saveEncryptedRootKeys(site, getPath('backup'));
     await writeManifest(getPath('backup'), {
       version: '1',
       created_at: '',
@@ -364,8 +373,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       stdout: '',
       stderr: 'denied\n(exit code 3)\n',
     });
-    assert.match(adviseOnUnwrap(openProtected()), /^Fix that.*only if the protector has a new key/u);
-    assert.doesNotMatch(adviseOnUnwrap(site), /is gone|--recovery-key/u);
+    assert.match(adviseOnUnwrapFailure(openProtected()), /^Fix that.*only if the protector has a new key/u);
+    assert.doesNotMatch(adviseOnUnwrapFailure(site), /is gone|--recovery-key/u);
   });
 
   test('transit.mjs says how to trust a private CA', async (t) => {
@@ -474,7 +483,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { getPath, openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);
-    saveRootKeys(site, getPath('backup'));
+    saveEncryptedRootKeys(site, getPath('backup'));
     const metadata = { version: '1', created_at: '', root_key: getRootKeyId(site), streams: [] };
     const manifest = await writeManifest(getPath('backup'), metadata);
     const requireKey = (installation: Installation) =>

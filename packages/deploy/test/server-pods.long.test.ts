@@ -7,14 +7,14 @@ import { findTestServer } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { listHosts } from '../src/installation.ts';
-import { getConfigDir, SERVERS } from '../src/parts.ts';
+import { listHostsRunningPart } from '../src/installation.ts';
+import { getConfigDir, THIRD_PARTY_SERVERS } from '../src/parts.ts';
 import { buildPartPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
 
 async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
   const site = await openLocalSite(stack, { size }, [part, 'natsMonitor', 'natsRoutes']);
-  const host = String(listHosts(site, part)[0]);
+  const host = String(listHostsRunningPart(site, part)[0]);
   const program = part === 'nats' ? (await findTestServer('nats')).path : await findMongod();
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
   const pod = await createPod(stack, part, 0, buildInstanceFiles(site, { part, host }), { PATH });
@@ -29,8 +29,8 @@ for (const size of ['small', 'standard']) {
   test(`the servers' pods run exactly the scripts that they have in the ${size} size`, async () => {
     await using stack = new AsyncDisposableStack();
     const site = await openLocalSite(stack, { size, exchange: true });
-    for (const part of SERVERS) {
-      const [host] = listHosts(site, part);
+    for (const part of THIRD_PARTY_SERVERS) {
+      const [host] = listHostsRunningPart(site, part);
       if (host === undefined) continue;
       const files = buildInstanceFiles(site, { part, host });
       const pod = JSON.stringify(buildPartPod(site, part));

@@ -19,11 +19,16 @@ import { extractCredentials } from '../src/credentials.ts';
 import { buildWriteUnitsScript } from '../src/hosts/install.ts';
 import { evaluateHost } from '../src/hosts/requirements.ts';
 import type { HostSurvey } from '../src/hosts/survey.ts';
-import { type Installation, listHosts, listInstances, openInstallation } from '../src/installation.ts';
+import {
+  type Installation,
+  listHostsRunningPart,
+  listInstances,
+  openInstallation,
+} from '../src/installation.ts';
 import { listNewIssuers } from '../src/issuers.ts';
 import { requireExternalMongodbUsers } from '../src/servers/external-mongodb.ts';
-import { findReplacedRoute } from '../src/servers/spare.ts';
-import { checkRuntimeSources, listPendingUploads } from '../src/shipped/upload.ts';
+import { findReplacedNatsHost } from '../src/servers/spare.ts';
+import { assertShippedProgramsAvailable, listPendingUploads } from '../src/shipped/upload.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -108,10 +113,13 @@ test('without an archive or Go, the error says where the archive belongs', async
   const site = await createSite(t, ONE_HOST);
   evaluate(site, { ...STOCK, node: 'v24.1.0' });
   t.mock.property(process, 'env', { PATH: '', COLONNADE_CACHE: site.dir });
-  await assert.rejects(checkRuntimeSources(site, { folder: '/', archive: '/downloads/r.tar.gz' }), {
-    code: 'misconfigured',
-    message: /colonnade-runtime-1-linux-x64\.tar\.gz and SHA256SUMS in \/downloads, or install go /u,
-  });
+  await assert.rejects(
+    assertShippedProgramsAvailable(site, { folder: '/', archive: '/downloads/r.tar.gz' }),
+    {
+      code: 'misconfigured',
+      message: /colonnade-runtime-1-linux-x64\.tar\.gz and SHA256SUMS in \/downloads, or install go /u,
+    },
+  );
 });
 
 test('a program that reports no version number is quoted, not called missing', async (t) => {
@@ -172,7 +180,7 @@ test("with the operator's replica set, no host needs mongod and the services log
   skip,
 }, async (t) => {
   const site = await createSite(t, EXTERNAL_MONGODB);
-  assert.deepEqual(listHosts(site, 'mongodb'), []);
+  assert.deepEqual(listHostsRunningPart(site, 'mongodb'), []);
   assert.deepEqual(evaluate(site, STOCK).problems, []);
   await assert.rejects(requireExternalMongodbUsers(site), {
     message: /put the password of colonnade-admin in .*mongodb-admin\n.*"createRole".*"createUser"/su,
@@ -210,8 +218,8 @@ test("with the operator's replica set, the routes of NATS tell which host a spar
   const installed = listInstances(site, ['nats'])
     .slice(1)
     .map((instance) => ({ ...instance, files: buildInstanceFiles(site, instance), started: '' }));
-  assert.equal(findReplacedRoute(site, installed), undefined);
-  assert.deepEqual(findReplacedRoute({ ...site, hosts: ['d', 'b', 'c'] }, installed), {
+  assert.equal(findReplacedNatsHost(site, installed), undefined);
+  assert.deepEqual(findReplacedNatsHost({ ...site, hosts: ['d', 'b', 'c'] }, installed), {
     lost: 'a',
     spare: 'd',
   });

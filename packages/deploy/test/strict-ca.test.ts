@@ -9,7 +9,7 @@ import { findPython } from '@colonnade/test-support/python';
 import { tempDir } from '@colonnade/test-support/temp';
 import { buildRedisFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
-import { warnAboutRejectedCa } from '../src/strict-ca.ts';
+import { warnIfSaltRejectsCa } from '../src/strict-ca.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
@@ -87,7 +87,7 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', { s
   const folders: string[] = [];
   for (const [name, [commands, ...culprit]] of Object.entries(CASES)) {
     const { site, cwd, takeBlamedFiles } = await install(t, commands);
-    warnAboutRejectedCa(site);
+    warnIfSaltRejectsCa(site);
     assert.deepEqual(takeBlamedFiles(), culprit, name);
     buildRedisFiles(site, HOST);
     folders.push(cwd);

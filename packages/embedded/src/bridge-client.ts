@@ -1,17 +1,17 @@
 import {
-  BRIDGE_EVENT,
   BRIDGE_FN_REQUEST,
   type BridgeReply,
   bridgeReplyKey,
   bridgeRequestKey,
   ColonnadeError,
+  decodeBridgeReply,
+  encodeBridgeRequest,
+  GET_PILLAR_EVENT,
   LIMITS,
-  readBridgeReply,
-  writeBridgeRequest,
 } from '@colonnade/contracts';
 import { openReply, type SenderSeal, sealRequest, setUpSender } from '@colonnade/contracts/bridge-seal';
 import { Redis, type RedisOptions } from 'ioredis';
-import { createReplyReader, type ReplyReader } from './reply-reader.ts';
+import { createRedisReplyReader, type RedisReplyReader } from './reply-reader.ts';
 
 export type BridgeClientOptions = {
   host: string;
@@ -61,7 +61,7 @@ const DEFAULT_TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 export function connectBridge(options: BridgeClientOptions): BridgeClient {
   const { host, port, username, password, master, token, bridgeKey, tls } = options;
-  const { sharedReader = false, readReply = readBridgeReply } = options;
+  const { sharedReader = false, readReply = decodeBridgeReply } = options;
   const open = (enableAutoPipelining = false) =>
     new Redis({
       host,
@@ -77,7 +77,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
     });
   const commands = ignoreErrorEvents(open(sharedReader));
   const reader = sharedReader
-    ? createReplyReader(() => ignoreErrorEvents(open()))
+    ? createRedisReplyReader(() => ignoreErrorEvents(open()))
     : createPooledReader(() => ignoreErrorEvents(open()));
 
   const sendRaw = async (payload: string | Buffer) => {
@@ -100,9 +100,9 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
     async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
       if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
       const seal = sealPromise && (await sealPromise);
-      const text = writeBridgeRequest({
+      const text = encodeBridgeRequest({
         v: 1,
-        event: BRIDGE_EVENT,
+        event: GET_PILLAR_EVENT,
         master,
         minion_id: minionId,
         pillarenv,
@@ -130,7 +130,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
 }
 
 /** Uses one connection per pending reply, as Salt's workers do, because BLPOP blocks its connection. */
-function createPooledReader(open: () => Redis): ReplyReader {
+function createPooledReader(open: () => Redis): RedisReplyReader {
   const idle: Redis[] = [];
   const connections = new Set<Redis>();
   return {

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Compatibility } from '@colonnade/contracts';
+import type { CompatibilityRelease } from '@colonnade/contracts';
 import type { Stack } from './stack.ts';
 
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
@@ -14,7 +14,7 @@ type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'
  */
 export async function writeCliEnv(
   { dir, api, nats, exchange, auditLog, secrets }: CliEnvSource,
-  compatibility: Compatibility,
+  compatibility: CompatibilityRelease,
 ): Promise<string> {
   const variables = {
     COLONNADE_URL: api.url,

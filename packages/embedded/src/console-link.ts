@@ -6,7 +6,7 @@ import type { Stack } from './stack.ts';
  * Creates a single-use link that opens a console screen as the first admin. Earlier links stop working. The code is in
  * the URL fragment, so it never appears in a request line or a log.
  */
-export async function createConsoleLink({ api, secrets }: Stack, screen: string): Promise<string> {
+export async function createConsoleSignInLink({ api, secrets }: Stack, screen: string): Promise<string> {
   const code = randomBytes(16).toString('hex');
   await writeSecret(secrets.consoleCodeFile, code);
   return `${api.url}/console/#/${screen}?code=${code}`;

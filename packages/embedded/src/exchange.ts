@@ -19,7 +19,7 @@ type ExchangeOptions = {
  * Starts the nats-server for outside services. The result's `apiEnv` holds the settings for pillar-api.
  * @throws ColonnadeError `unavailable` if the server fails to start
  */
-export async function startExchange(
+export async function startExchangeNatsServer(
   { dir, report, syncAlways = true }: ExchangeOptions,
   binary: string,
   heldPort: HeldPort,

@@ -9,7 +9,9 @@ const TIMEOUT_MS = 20_000;
  * because the other services are useful without this one's cluster or exchange.
  * @returns why the checks still fail, or undefined if they pass
  */
-export async function findFailingChecks({ url }: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
+export async function waitForReadinessChecks({
+  url,
+}: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
   let reasons: string[] = [];
   const isReady = await poll({ timeoutMs: TIMEOUT_MS, pause: 50 }, async () => {
     reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(TIMEOUT_MS) })

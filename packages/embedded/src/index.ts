@@ -5,7 +5,7 @@ export {
   connectBridge,
   type RequestPillar,
 } from './bridge-client.ts';
-export { createConsoleLink } from './console-link.ts';
+export { createConsoleSignInLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
 export {
   createMasterRedisUser,
@@ -21,4 +21,4 @@ export {
   startService,
 } from './service-process.ts';
 export { SETTING_NAMES } from './setting-names.generated.ts';
-export { type LaunchedService, type Stack, type StackOptions, startStack } from './stack.ts';
+export { type ServiceLaunchContext, type Stack, type StackOptions, startStack } from './stack.ts';

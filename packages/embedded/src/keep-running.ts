@@ -1,10 +1,10 @@
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { startLogRotation } from './rotate-log.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { ReportProgress } from './servers/tools.ts';
 
-const BACKOFF: Backoff = { firstMs: 500, maxMs: 30_000 };
+const BACKOFF: BackoffOptions = { firstMs: 500, maxMs: 30_000 };
 /** Once a process has run this long, it counts as stable and its restart backoff is reset. */
 const STABLE_AFTER_MS = 60_000;
 

@@ -3,13 +3,13 @@ import { after, before, beforeEach, test } from 'node:test';
 import { startTestRedis } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
-import { createReplyReader, type ReplyReader } from './reply-reader.ts';
+import { createRedisReplyReader, type RedisReplyReader } from './reply-reader.ts';
 import type { RedisServer } from './servers/index.ts';
 
 let server: RedisServer;
 let pusher: Redis;
 let connections: Redis[];
-let reader: ReplyReader;
+let reader: RedisReplyReader;
 
 const open = (): Redis => {
   const { host, port, adminUser: username, adminPassword: password } = server;
@@ -25,7 +25,7 @@ before(async () => {
 });
 beforeEach(() => {
   connections = [];
-  reader = createReplyReader(() => {
+  reader = createRedisReplyReader(() => {
     const connection = open();
     connections.push(connection);
     return connection;

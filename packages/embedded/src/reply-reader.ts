@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 
 /** Receives the replies to many concurrent requests. */
-export type ReplyReader = {
+export type RedisReplyReader = {
   /**
    * Returns the reply stored under a key, or undefined on timeout.
    * @throws any error from Redis or the client
@@ -26,7 +26,7 @@ const MAX_KEYS = 256;
  * outstanding replies with a single command, until the first connection catches up. Whichever connection pops a reply
  * delivers it.
  */
-export function createReplyReader(open: () => Redis): ReplyReader {
+export function createRedisReplyReader(open: () => Redis): RedisReplyReader {
   const waiters = new Map<string, Waiter>();
   const settle = (key: string, complete: (waiter: Waiter) => void): void => {
     const waiter = waiters.get(key);

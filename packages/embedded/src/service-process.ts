@@ -5,7 +5,7 @@ import type { BusUser } from '@colonnade/contracts';
 import { getProgramPath, type ProgramName } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
 import { findFreePort } from './servers/free-port.ts';
-import { type RunningServer, superviseServer, waitUntilReady } from './servers/supervise.ts';
+import { createRestartableServer, type RunningServer, waitUntilReady } from './servers/supervise.ts';
 import type { ReportProgress } from './servers/tools.ts';
 
 type ServiceName = BusUser & ProgramName;
@@ -49,7 +49,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     return { child, url };
   };
   const first = await launch();
-  const server = superviseServer(first.child, logFile, async () => (await launch()).child);
+  const server = createRestartableServer(first.child, logFile, async () => (await launch()).child);
   return Object.defineProperties(server, {
     name: { value: name, enumerable: true },
     url: { value: first.url, enumerable: true },

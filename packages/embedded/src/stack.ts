@@ -5,11 +5,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connectBus, getPublicKeys, renderNatsConfig } from '@colonnade/bus';
 import { buildMergerAclRules, ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
-import { startExchange } from './exchange.ts';
+import { startExchangeNatsServer } from './exchange.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import {
-  findServers,
+  findOrInstallServers,
   NATS_SERVER_SPEC,
   type NatsServer,
   REDIS_SERVER_SPEC,
@@ -18,7 +18,7 @@ import {
   startNats,
   startRedis,
 } from './servers/index.ts';
-import { createProgressReporter } from './servers/supervise.ts';
+import { createElapsedTimeReporter } from './servers/supervise.ts';
 import type { ReportProgress } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
 import { holdStablePorts, releasePort } from './stable-ports.ts';
@@ -52,7 +52,7 @@ export type StackOptions = {
   serviceEventsMib?: number | undefined;
   auditMib?: number | undefined;
   /** Extra environment variables, either the same for all services or computed for each. */
-  env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
+  env?: ServiceEnv | ((service: ServiceLaunchContext) => Promise<ServiceEnv>);
   /**
    * Syncs every write so that acknowledged messages survive a power failure. Turn it off only in tests that restart
    * nothing.
@@ -63,7 +63,7 @@ export type StackOptions = {
 type ServiceEnv = Readonly<Record<string, string>>;
 
 /** A service that is about to start, and the servers it would talk to. */
-export type LaunchedService = {
+export type ServiceLaunchContext = {
   name: ServiceProcess['name'];
   /** The merger's number, starting at 1. It is 0 for other services. */
   index: number;
@@ -115,9 +115,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     report(`${name} on ${part.url}`);
     return part;
   };
-  const binaries = await findServers({ nats: NATS_SERVER_SPEC, redis: REDIS_SERVER_SPEC }, { report });
+  const binaries = await findOrInstallServers(
+    { nats: NATS_SERVER_SPEC, redis: REDIS_SERVER_SPEC },
+    { report },
+  );
   const launchExchange = (heldPort: HeldPort) =>
-    startExchange(options, binaries.nats.path, heldPort).catch(options.onExchangeFailed);
+    startExchangeNatsServer(options, binaries.nats.path, heldPort).catch(options.onExchangeFailed);
   const startingServers = [
     launchNats(options, secrets, binaries.nats.path, ports.nats).then((server) =>
       announce('nats-server', server),
@@ -130,7 +133,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const [nats, redis, exchange] = await useAll(cleanup, startingServers);
   await provisionWithRetries(nats, secrets, options);
 
-  const launch = async (name: LaunchedService['name'], env: Record<string, string>, index = 0) => {
+  const launch = async (name: ServiceLaunchContext['name'], env: Record<string, string>, index = 0) => {
     const extraEnv =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     const service = await startService({
@@ -217,7 +220,7 @@ async function waitUntilReady(service: ServiceProcess, report: ReportProgress): 
   const { name, url, logFile } = service;
   let reason = 'no answer';
   const hasExited = watchExit(service);
-  const reportProgress = createProgressReporter((seconds) =>
+  const reportProgress = createElapsedTimeReporter((seconds) =>
     report(`${name} is not ready after ${seconds} s: ${reason}; its log: ${logFile}`),
   );
   while (!hasExited()) {
@@ -286,7 +289,7 @@ async function provisionWithRetries(
 ): Promise<void> {
   const hasExited = watchExit(nats);
   let reason = '';
-  const reportProgress = createProgressReporter((seconds) =>
+  const reportProgress = createElapsedTimeReporter((seconds) =>
     report(`nats-server is not ready after ${seconds} s: ${reason}; its log: ${nats.logFile}`),
   );
   const isTransient = (error: unknown): boolean =>

@@ -13,9 +13,9 @@ import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
-import { createConsoleLink } from './console-link.ts';
-import { formatDemoResult, runDemo } from './demo.ts';
-import { findFailingChecks } from './failing-checks.ts';
+import { createConsoleSignInLink } from './console-link.ts';
+import { fetchDemoPillar, formatDemoPillar } from './demo.ts';
+import { waitForReadinessChecks } from './failing-checks.ts';
 import { getForwardedSettings, listIgnoredSettings } from './forwarded-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
@@ -116,7 +116,7 @@ export async function start(options: StartOptions): Promise<void> {
     for (const warning of warnings) report(warning);
     return;
   }
-  const link = await createConsoleLink(
+  const link = await createConsoleSignInLink(
     stack,
     hasSample ? `minions/${DEMO_MINION.master}/${DEMO_MINION.minionId}` : 'minions',
   );
@@ -170,10 +170,10 @@ async function loadAndShowSample(
     token: credentials.token,
     bridgeKey: stack.secrets.bridgeKey?.publicKey,
   });
-  const demo = await runDemo(bridge.requestPillar, api, DEMO_MINION.master, DEMO_MINION.minionId);
+  const demo = await fetchDemoPillar(bridge.requestPillar, api, DEMO_MINION.master, DEMO_MINION.minionId);
   const { pillar, explanation } = demo;
   const document = { pillar, explanation: encodeTree(zExplainResponse, explanation), api: stack.api.url };
-  process.stdout.write(options.json ? `${stringifyOrdered(document)}\n` : `\n${formatDemoResult(demo)}\n\n`);
+  process.stdout.write(options.json ? `${stringifyOrdered(document)}\n` : `\n${formatDemoPillar(demo)}\n\n`);
   return true;
 }
 
@@ -210,7 +210,7 @@ function describeServices(stack: Stack): string[] {
 async function listReadinessWarnings({ api, rotator }: Stack): Promise<string[]> {
   const manifests = path.relative('', path.join(PACKAGE_ROOT, 'infra', 'kubernetes', 'tls-rotator'));
   const warn = async (service: ServiceProcess | undefined, advice = '') => {
-    const reason = service && (await findFailingChecks(service));
+    const reason = service && (await waitForReadinessChecks(service));
     return reason
       ? [`Warning: ${service.name} is not ready: ${reason}. ${advice}Its log: ${service.logFile}`]
       : [];

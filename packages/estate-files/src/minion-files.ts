@@ -32,7 +32,7 @@ export function convertMinionFiles(
       problems.push({ file, reason: `is for the same minion as ${duplicateFile}` });
     seen.set(id, file);
     addRecord(records, problems, file, { kind: 'minion', master, id });
-    addPillars(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {
+    appendPillarRecords(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {
       secrets,
       matchedSecretGlobs,
       notes,
@@ -50,7 +50,7 @@ export type PillarTarget =
  * Adds one record for each key of `pillars`.
  * @param options `matchedSecretGlobs` collects the globs that matched
  */
-export function addPillars(
+export function appendPillarRecords(
   records: BulkRecord[],
   problems: FileProblem[],
   file: string,

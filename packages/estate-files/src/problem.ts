@@ -1,5 +1,5 @@
 import type { BulkRecord } from '@colonnade/contracts';
-import type { Respelling } from '@colonnade/value';
+import type { NormalizedScalar } from '@colonnade/value';
 
 /** The reason a file was rejected. Line numbers start at 1. */
 export type FileProblem = { file: string; line?: number; reason: string };
@@ -10,7 +10,7 @@ export type FileWarning = {
   line?: number;
   reason: string;
   /** Set if the warning is about a scalar that is stored differently from how it is written. */
-  respelling?: Respelling;
+  respelling?: NormalizedScalar;
 };
 
 /** If there are problems, the records are incomplete and should not be imported. */

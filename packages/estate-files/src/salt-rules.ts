@@ -14,7 +14,7 @@ export type StoredCollection = {
  * Returns the record, if any, that turns the globs of a collection's targets into a membership rule for one master's
  * minions. An existing rule is never replaced. Targets that get no rule are reported in `notes`.
  */
-export function buildRuleRecords(
+export function buildMembershipRuleRecords(
   { rule: existingRule, ...collection }: StoredCollection,
   entries: readonly TopEntry[],
   master: string,

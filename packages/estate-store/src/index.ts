@@ -1,21 +1,21 @@
 export type { ArchiveTable } from './copy/archive.ts';
 export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.ts';
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
-export type { MongoInspection } from './mongo/inspect.ts';
-export { inspectMongo, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
+export type { MongoAccessReport } from './mongo/inspect.ts';
+export { inspectMongoAccess, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
 export { buildClientOptions as assertValidMongoOptions } from './mongo/options.ts';
-export { buildApiRole, buildMergerRole, type RoleCommand } from './mongo/roles.ts';
+export { buildApiRole, buildMergerRole, type CreateRoleCommand } from './mongo/roles.ts';
 export type { MongoStoreOptions } from './mongo/store.ts';
-export type { WriteBatch, WriteResult } from './mutations/batch.ts';
+export type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
 export type { Mutation } from './mutations/mutations.ts';
-export type { DeferredMove, DeferredStep, DeferredUnseal } from './mutations/pillars.ts';
+export type { DeferredSecretMove, DeferredSecretStep, DeferredUnseal } from './mutations/pillars.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';
 export type { MinionEvidence } from './mutations/record-minion-evidence.ts';
 export { requireAllFields } from './mutations/require-all-fields.ts';
 export type { RepositoryDraft } from './mutations/reviews.ts';
 export type { SchemaDraft } from './mutations/schemas.ts';
-export type { TaskCopy, TaskDraft } from './mutations/tasks.ts';
+export type { ImportedTaskDraft, TaskDraft } from './mutations/tasks.ts';
 export type { ExpectedTick, PillarDraft } from './mutations/tx.ts';
 export type * from './port.ts';
 export * from './port-bulk.ts';
@@ -24,11 +24,11 @@ export type * from './port-keys.ts';
 export type { MinionStateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type * from './records/bookkeeping.ts';
-export { type HostReport, type MasterHosts, parseMasterHosts } from './records/master-hosts.ts';
-export type { MinionStateRow, RefusedMinion, ReportRow } from './records/minion-states.ts';
+export { type MasterHostStatus, type MasterHosts, parseMasterHosts } from './records/master-hosts.ts';
+export type { LastSeenReportRow, MinionStateRow, RefusedMinion } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export {
-  getDeferredStep,
+  getDeferredSecretStep,
   type ProposedWrite,
   parseProposedWrite,
   serializeProposedWrite,
@@ -40,18 +40,18 @@ export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/claims.ts
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';
-export { findMissingGeneration } from './rules/minion-state.ts';
+export { findUnservedGeneration } from './rules/minion-state.ts';
 export { type Page, splitMinionKey } from './rules/page.ts';
 export {
-  checkProtectedRules,
+  assertNoFactsInProtectedRules,
   createSubtreeExpander,
   findProtectionHits,
   HeldError,
   type ProtectionClearance,
-  type ProtectionPass,
+  type ProtectionExemption,
 } from './rules/protection.ts';
 export { checkTaskTransition, isEndState, isLiveTask } from './rules/task.ts';
-export { listTrustedUsers } from './rules/trust.ts';
+export { listApprovalExemptUsers } from './rules/trust.ts';
 export { openSqliteSource } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteVersionProblem } from './sqlite/version.ts';

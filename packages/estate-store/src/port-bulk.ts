@@ -2,7 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { Clock } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
-import type { Records } from './records/records.ts';
+import type { RecordByTable } from './records/records.ts';
 import type { MinionSelector } from './records/rows.ts';
 
 /**
@@ -32,8 +32,8 @@ export interface ImportWrites {
  * The tables of a view. Rows come in key order, except that pillars are sorted by target type, target, name and
  * environment.
  */
-export type ViewRows = Omit<
-  Records,
+export type EstateViewRowByTable = Omit<
+  RecordByTable,
   'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed'
 > & { pillars: PillarRecord };
 
@@ -45,30 +45,32 @@ type PillarSelector =
   | { pillarenv: readonly string[]; hasOutline: true; tick?: { above: number } };
 
 /** These reads are not paginated, so callers ask for a few hundred keys at a time. */
-export interface PickReads {
+export interface BatchLookups {
   /** Returns the pillars in pid order. */
   pickPillars(selector: PillarSelector): Promise<readonly PillarRecord[]>;
   /** Keys are `master/id`. */
-  pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
+  pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, RecordByTable['minions'] | undefined>>;
   /** Keys are `master/id`. */
-  pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
+  pickInventories(
+    keys: readonly string[],
+  ): Promise<ReadonlyMap<string, RecordByTable['inventories'] | undefined>>;
   /** Returns `master/id` keys in no particular order. It reads only an index, so it can return a whole estate's. */
   pickMinionKeys(selector: MinionSelector): Promise<readonly string[]>;
   /** Returns the collections in key order, as the same object until one of them changes. */
-  listCollections(): Promise<readonly Records['collections'][]>;
+  listCollections(): Promise<readonly RecordByTable['collections'][]>;
 }
 
 /** A consistent view of the estate for long reads. It pins a snapshot, so it must be disposed of. */
-export interface EstateView extends PickReads, AsyncDisposable {
+export interface EstateView extends BatchLookups, AsyncDisposable {
   clock: Clock;
   /**
    * Reads a table in small pages. Call it at most once per table.
    * @throws ColonnadeError `unavailable`, also when the snapshot is too old
    */
-  pages<K extends keyof ViewRows>(table: K): AsyncIterable<readonly ViewRows[K][]>;
+  pages<K extends keyof EstateViewRowByTable>(table: K): AsyncIterable<readonly EstateViewRowByTable[K][]>;
 }
 
-export type PillarSearch = {
+export type PillarSearchFilter = {
   tgtTypes: readonly TgtType[];
   pillarenvs?: readonly string[];
   name?: string;
@@ -85,14 +87,14 @@ export type PillarSearch = {
   untilMs?: number;
 };
 
-export interface BulkReads extends PickReads {
+export interface BulkReads extends BatchLookups {
   openView(): Promise<EstateView>;
   /**
    * Scans the next SEARCH_SLICE_SIZE pillars in pid order and returns the matches. A page can be empty even though more
    * follow. Pass `next` to the following call. A search that names scopes and no value reads only those scopes.
    */
   searchPillars(
-    search: PillarSearch,
+    search: PillarSearchFilter,
     page: { after: string | undefined; limit: number },
   ): Promise<{ rows: readonly PillarRecord[]; next: string | undefined }>;
 }

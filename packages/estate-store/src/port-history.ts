@@ -2,10 +2,10 @@ import type { Clock } from './records/bookkeeping.ts';
 import type { NewestVersionsQuery } from './records/history-rows.ts';
 import type { HistoryFloor, PillarVersion, VersionMetadata } from './records/pillars.ts';
 import type { RecordState, RecordsWithHistory } from './records/record-history.ts';
-import type { Page, PageRequest } from './rules/page.ts';
+import type { Page, StorePageRequest } from './rules/page.ts';
 
 /** A consistent page of a scope's pillars, with their past and current states. */
-export type ScopePage = {
+export type ScopeHistoryPage = {
   clock: Clock;
   historyFloor: HistoryFloor;
   /**
@@ -42,7 +42,7 @@ export interface HistoryStore {
   /** The newest version of a pillar that is older than a tick. */
   getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
   /** Lists the last version of each deleted pillar, in pid order. A short or empty page is not necessarily the last. */
-  listDeleted(filter: { name?: string }, page: PageRequest): Promise<Page<PillarVersion>>;
+  listDeleted(filter: { name?: string }, page: StorePageRequest): Promise<Page<PillarVersion>>;
   /** Lists the versions that entered, changed in or left these scopes. A short page is the last. */
   listNewestChanges(
     scopes: readonly string[],
@@ -56,7 +56,7 @@ export interface HistoryStore {
   readScopePage(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; at: number; after: string | undefined; limit: number },
-  ): Promise<ScopePage>;
+  ): Promise<ScopeHistoryPage>;
   /** Returns the first tick after the given time (epoch ms) that changed the scope, or moved a former pillar of it. */
   findScopeChange(
     pillarenv: string,

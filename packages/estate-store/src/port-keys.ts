@@ -25,7 +25,7 @@ export type RewrapProgress = {
   left: number;
 };
 
-export interface KeyReads {
+export interface KeyUsageReads {
   /** Counts the values encrypted with each kid, across pillars, their versions and staged imports. */
   countKeyUse(): Promise<ReadonlyMap<string, number>>;
   /**
@@ -41,7 +41,7 @@ export interface KeyReads {
   readRewrap(): Promise<RewrapProgress | undefined>;
 }
 
-export interface KeyWrites {
+export interface KeyRotationWrites {
   /**
    * Replaces each value with its rewrapped form, in the pillar and all its versions, wherever it still matches exactly.
    * This does not count as a change to the estate: there is no tick, version or event, and readers keep their caches.
@@ -60,4 +60,4 @@ export interface KeyWrites {
 /** The approximate size limit for one page of `listSealed`. */
 export const SEALED_PAGE_BYTES = 1024 * 1024;
 
-export interface KeyStore extends KeyReads, KeyWrites {}
+export interface KeyRotationStore extends KeyUsageReads, KeyRotationWrites {}

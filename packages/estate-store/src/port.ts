@@ -1,14 +1,14 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
-import type { WriteBatch, WriteResult } from './mutations/batch.ts';
+import type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
 import type { MinionEvidence } from './mutations/record-minion-evidence.ts';
 import type { BulkStore } from './port-bulk.ts';
 import type { HistoryStore } from './port-history.ts';
-import type { KeyStore } from './port-keys.ts';
+import type { KeyRotationStore } from './port-keys.ts';
 import type { MinionStateReads } from './reads/minion-states.ts';
 import type { RecordReads } from './reads/records.ts';
-import type { ChangeKey, Clock, Lease, OutboxRow } from './records/bookkeeping.ts';
+import type { ChangeKey, Clock, OutboxRow, StoredLease } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type {
   CollectionRecord,
@@ -17,7 +17,7 @@ import type {
   MinionRecord,
   TaskRecord,
 } from './records/records.ts';
-import type { Page, PageRequest } from './rules/page.ts';
+import type { Page, StorePageRequest } from './rules/page.ts';
 
 /**
  * The interface of the estate store. It has one writer (pillar-api) and any number of readers (pillar-merger). Every
@@ -25,7 +25,7 @@ import type { Page, PageRequest } from './rules/page.ts';
  * keys and outbox rows.
  */
 
-export type EstateQuery = {
+export type EstateSnapshotQuery = {
   /** Report the changes after this clock. Undefined reports everything as changed. */
   since: Clock | undefined;
   /** The pillarenvs to read in full. */
@@ -68,7 +68,7 @@ export type PillarFilter = {
 /** The read-only interface, which is all that pillar-merger gets. */
 export interface EstateReader extends AsyncDisposable {
   /** Reads one snapshot. Throws `unavailable` when the store cannot answer. */
-  snapshot(query: EstateQuery): Promise<EstateSnapshot>;
+  snapshot(query: EstateSnapshotQuery): Promise<EstateSnapshot>;
   /** Lists all masters. The mergers read one Redis stream for each. */
   listMasters(): Promise<readonly MasterRecord[]>;
   /** Rejects with `unavailable` when the store cannot answer. */
@@ -76,7 +76,11 @@ export interface EstateReader extends AsyncDisposable {
 }
 
 /** A database server. `fault` completes a sentence about it, and is null if it works. */
-export type StoreMember = { address: string; fault: string | null; role?: 'arbiter' | 'router' | undefined };
+export type DatabaseServerStatus = {
+  address: string;
+  fault: string | null;
+  role?: 'arbiter' | 'router' | undefined;
+};
 
 /** The full interface, used only by pillar-api. */
 export interface EstateStore
@@ -85,12 +89,12 @@ export interface EstateStore
     MinionStateReads,
     BulkStore,
     HistoryStore,
-    KeyStore {
+    KeyRotationStore {
   /**
    * Writes a batch atomically, as one tick. Can fail with already_exists, precondition_failed, not_found, conflict,
    * bad_request and others.
    */
-  write(batch: WriteBatch): Promise<WriteResult>;
+  write(batch: WriteBatch): Promise<WriteBatchResult>;
   getPillar(pid: string): Promise<PillarRecord | undefined>;
   findPillar(
     tgtType: TgtType,
@@ -98,9 +102,9 @@ export interface EstateStore
     name: string,
     pillarenv: string,
   ): Promise<PillarRecord | undefined>;
-  listPillars(filter: PillarFilter, page: PageRequest): Promise<Page<PillarRecord>>;
+  listPillars(filter: PillarFilter, page: StorePageRequest): Promise<Page<PillarRecord>>;
   /** Lists the pillars with outlines, in pid order. Minions' own generated values are left out. */
-  listOutlines(page: PageRequest): Promise<Page<PillarRecord>>;
+  listOutlines(page: StorePageRequest): Promise<Page<PillarRecord>>;
   /**
    * Returns the path from the root to the collection, or an empty list if it is unknown. Matches Salt.Box's
    * get_ancestors_ids with include_self.
@@ -129,12 +133,12 @@ export interface EstateStore
    * Takes or renews a lease for `ttlMs`. Returns undefined while another holder has it. An abandoned lease is free at
    * most `ttlMs` after the first attempt, even if the system clock changes. A new holder gets a higher fence.
    */
-  acquireLease(name: string, holder: string, ttlMs: number): Promise<Lease | undefined>;
+  acquireLease(name: string, holder: string, ttlMs: number): Promise<StoredLease | undefined>;
   releaseLease(name: string, holder: string): Promise<void>;
   /** Reads a lease without taking it. It may have expired. */
-  getLease(name: string): Promise<Lease | undefined>;
+  getLease(name: string): Promise<StoredLease | undefined>;
   /** Lists the database's servers as this process sees them. Stores without a server omit this method. */
-  listMembers?(): StoreMember[];
+  listMembers?(): DatabaseServerStatus[];
   /**
    * Returns the database server's disk space, or undefined if the server does not report it. Stores without a server
    * omit this method.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
 import { openMongoStore } from '@colonnade/estate-store';
-import { adopt, planAdoption } from '@colonnade/estate-store/adopt';
+import { adoptPillarDocuments, planAdoption } from '@colonnade/estate-store/adopt';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { parseValue } from '@colonnade/value';
 import { Collection, type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
@@ -132,11 +132,15 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       missing: { masters: ['m1'], minions: ['m1/web1'], collections: [{ id: 'c1', owner: 'ada' }] },
     });
     await assertRefused(
-      adopt({ ...options, confirm }),
+      adoptPillarDocuments({ ...options, confirm }),
       'conflict',
       /3 documents do not fit: correct or remove them/u,
     );
-    await assertRefused(adopt({ ...options, confirm, leaveOut: true }), 'conflict', /do not fit/u);
+    await assertRefused(
+      adoptPillarDocuments({ ...options, confirm, leaveOut: true }),
+      'conflict',
+      /do not fit/u,
+    );
     assert.deepEqual(await dump(), before);
   });
 
@@ -144,7 +148,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const { insertedIds } = await insert(VALID_DOCUMENTS);
     const before = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
     const { confirm } = await planAdoption(options);
-    assert.deepEqual(await adopt({ ...options, confirm }), { adopted: 6, leftOut: 0 });
+    assert.deepEqual(await adoptPillarDocuments({ ...options, confirm }), { adopted: 6, leftOut: 0 });
     const currentDocuments = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
     for (const [i, document] of currentDocuments.entries()) {
       const { pid, tick, updated_by, created_at, updated_at, of_master, kid, ...theirs } = document;
@@ -179,13 +183,16 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
 
   test("a new plan adopts another program's later writes into the running estate", async () => {
     await insert(VALID_DOCUMENTS);
-    await adopt({ ...options, ...(await planAdoption(options)) });
+    await adoptPillarDocuments({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
     const { clock } = await store.snapshot({ ...baseQuery, scopes: [] });
     await insert([rootDocument('later', 'y')]);
     const plan = await planAdoption(options);
     assert.deepEqual([plan.adopted, plan.fits, plan.missing.masters], [6, 1, []]);
-    assert.deepEqual(await adopt({ ...options, confirm: plan.confirm }), { adopted: 1, leftOut: 0 });
+    assert.deepEqual(await adoptPillarDocuments({ ...options, confirm: plan.confirm }), {
+      adopted: 1,
+      leftOut: 0,
+    });
     const snapshot = await store.snapshot({ ...baseQuery, since: clock, scopes: ['base'] });
     assert.deepEqual(snapshot.changed, ['scope:base']);
     assert.equal(snapshot.scopes.get('base')?.length, 5);
@@ -194,7 +201,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
 
   test('an estate with reviews is refused, because no guard would see the writes', async () => {
     await insert(VALID_DOCUMENTS);
-    await adopt({ ...options, ...(await planAdoption(options)) });
+    await adoptPillarDocuments({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
     await store.write({
       mutations: [{ kind: 'reviews.switch', isOn: true }],
@@ -206,7 +213,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const { confirm } = await planAdoption(options);
     const before = await dump();
     await assertRefused(
-      adopt({ ...options, confirm }),
+      adoptPillarDocuments({ ...options, confirm }),
       'conflict',
       /reviews are enabled.*adopt with --from/u,
     );
@@ -218,9 +225,13 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const { confirm } = await planAdoption(options);
     await db.collection('pillars').updateOne({ name: 'a' }, { $set: { value: 2 } });
     const before = await dump();
-    await assertRefused(adopt({ ...options, confirm }), 'conflict', /changed since the plan was confirmed/u);
     await assertRefused(
-      adopt({ ...options, confirm: '' }),
+      adoptPillarDocuments({ ...options, confirm }),
+      'conflict',
+      /changed since the plan was confirmed/u,
+    );
+    await assertRefused(
+      adoptPillarDocuments({ ...options, confirm: '' }),
       'conflict',
       /changed since the plan was confirmed/u,
     );
@@ -256,11 +267,16 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const plan = await planAdoption({ ...options, ...source });
     assert.deepEqual([plan.inPlace, plan.fits, plan.misfits.reasons.taken], [false, 5, 1]);
     await assertRefused(
-      adopt({ ...options, ...source, confirm: plan.confirm }),
+      adoptPillarDocuments({ ...options, ...source, confirm: plan.confirm }),
       'conflict',
       /leave them out/u,
     );
-    const report = await adopt({ ...options, ...source, confirm: plan.confirm, leaveOut: true });
+    const report = await adoptPillarDocuments({
+      ...options,
+      ...source,
+      confirm: plan.confirm,
+      leaveOut: true,
+    });
     assert.deepEqual(report, { adopted: 5, leftOut: 4 });
     assert.deepEqual(await db.collection('their_pillars').find({}).toArray(), before);
     const [b] = (await store.listPillars({ tgtTypes: ['root'], name: 'b' }, { after: undefined, limit: 1 }))
@@ -284,7 +300,11 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const plan = await planAdoption(options);
     assert.deepEqual([plan.fits, plan.misfits.reasons], [2, { twice: 1 }]);
     const before = await dump();
-    await assertRefused(adopt({ ...options, confirm: plan.confirm }), 'conflict', /1 document does not fit/u);
+    await assertRefused(
+      adoptPillarDocuments({ ...options, confirm: plan.confirm }),
+      'conflict',
+      /1 document does not fit/u,
+    );
     assert.deepEqual(await dump(), before);
 
     const overrides = { ...FOREIGN_SOURCE, fields: { pid: 'key' } };
@@ -295,7 +315,12 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     await db.collection('pillars').drop();
     const copyPlan = await planAdoption({ ...options, ...overrides });
     assert.deepEqual([copyPlan.fits, copyPlan.misfits.reasons], [2, { twice: 2 }]);
-    const report = await adopt({ ...options, ...overrides, confirm: copyPlan.confirm, leaveOut: true });
+    const report = await adoptPillarDocuments({
+      ...options,
+      ...overrides,
+      confirm: copyPlan.confirm,
+      leaveOut: true,
+    });
     assert.deepEqual(report, { adopted: 2, leftOut: 2 });
   });
 
@@ -307,7 +332,11 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       database: mongo.freshDatabase(),
       source: { database: options.database },
     };
-    await assertRefused(adopt({ ...otherDatabaseOptions, confirm }), 'conflict', /changed since the plan/u);
+    await assertRefused(
+      adoptPillarDocuments({ ...otherDatabaseOptions, confirm }),
+      'conflict',
+      /changed since the plan/u,
+    );
     assert.deepEqual(await client.db(otherDatabaseOptions.database).listCollections().toArray(), []);
 
     const { confirm: copyConfirm } = await planAdoption(otherDatabaseOptions);
@@ -316,7 +345,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const put = { kind: 'master.put', expect: 'absent', record: master } as const;
     await store.write({ mutations: [put], events: [], by: 'ada', atMs: 1 });
     await assertRefused(
-      adopt({ ...otherDatabaseOptions, confirm: copyConfirm }),
+      adoptPillarDocuments({ ...otherDatabaseOptions, confirm: copyConfirm }),
       'conflict',
       /changed since the plan/u,
     );
@@ -344,7 +373,12 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       await collidingInsert;
       return await Reflect.apply(insertMany, this, args);
     });
-    const interruptedAdoption = adopt({ ...options, ...FOREIGN_SOURCE, confirm: first.confirm, onCommand });
+    const interruptedAdoption = adoptPillarDocuments({
+      ...options,
+      ...FOREIGN_SOURCE,
+      confirm: first.confirm,
+      onCommand,
+    });
     await assertRefused(interruptedAdoption, 'already_exists', /a record with this key already exists/u);
     await collidingInsert;
     await db.collection('pillars').deleteOne({ pid: 'p1' });
@@ -354,7 +388,10 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     assert.deepEqual([plan.adopted, plan.fits, plan.misfits.reasons], [100, 10, { kid_closed: 1 }]);
     await store.closeKids([]);
     const { confirm } = await planAdoption({ ...options, ...FOREIGN_SOURCE });
-    assert.deepEqual(await adopt({ ...options, ...FOREIGN_SOURCE, confirm }), { adopted: 11, leftOut: 0 });
+    assert.deepEqual(await adoptPillarDocuments({ ...options, ...FOREIGN_SOURCE, confirm }), {
+      adopted: 11,
+      leftOut: 0,
+    });
   });
 
   test('a missing collection is an error rather than an empty one, and creates no estate', async () => {
@@ -364,7 +401,11 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
         'misconfigured',
         /no such collection to adopt/u,
       );
-    await assertRefused(adopt({ ...options, confirm: '' }), 'misconfigured', /no such collection to adopt/u);
+    await assertRefused(
+      adoptPillarDocuments({ ...options, confirm: '' }),
+      'misconfigured',
+      /no such collection to adopt/u,
+    );
     assert.deepEqual(await dump(), []);
   });
 });

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import {
   buildApiRole,
   copyStore,
-  inspectMongo,
+  inspectMongoAccess,
   openMongoStore,
   openSqliteStore,
 } from '@colonnade/estate-store';
@@ -123,7 +123,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
       .command({ createUser: 'ada', pwd: 'right', roles: [{ role: 'read', db: estateDatabase }] });
     {
       await using _refusing = await injectCommandFailure('saslContinue');
-      assert.equal(await inspectMongo(location, buildApiRole(estateDatabase)), undefined);
+      assert.equal(await inspectMongoAccess(location, buildApiRole(estateDatabase)), undefined);
       await assert.rejects(openMongoStore(location), {
         code: 'misconfigured',
         message: /password.*authSource/u,

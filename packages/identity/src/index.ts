@@ -1,38 +1,53 @@
 export { ISSUER_TIMEOUT_MS, sanitizeIssuerText } from './issuer-fetch.ts';
-export { findIssuerProblem, type IssuerProblems, listIssuers, withIssuerVitals } from './issuer-health.ts';
-export { OIDC_ALGORITHMS, type TokenWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
-export { buildKeySignInRule, createKeyProof, derivePublicKey } from './key-proof.ts';
-export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
-export { createIssuerKeys, fetchOidcDiscovery } from './oidc-discovery.ts';
+export {
+  findIssuerProblem,
+  type IssuerProblems,
+  listRemoteIssuers,
+  withIssuerVitals,
+} from './issuer-health.ts';
+export {
+  OIDC_ALGORITHMS,
+  type TokenErrorWording,
+  tokenRejectedError,
+  verifyIssuerToken,
+} from './issuer-token.ts';
+export { buildKeySignInRule, createKeyProofToken, derivePublicKey } from './key-proof.ts';
+export {
+  createKmsPublicKeyCache,
+  type KmsPublicKeyCache,
+  type KmsPublicKeyCacheOptions,
+  type VerifyKey,
+} from './key-set.ts';
+export { createIssuerKeyProvider, fetchOidcDiscovery } from './oidc-discovery.ts';
 export { type GrantedRoles, mapClaimsToRoles, readGroupRoles } from './oidc-roles.ts';
 export { requireUserName, toUserName } from './oidc-user.ts';
-export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
+export { checkPlatformTrustSettings, createPlatformTokenVerifier } from './platform.ts';
 export {
-  CI_PREFIX,
-  createSignInCheck,
+  CI_USER_PREFIX,
+  createSignInVerifier,
   isBootstrapRetired,
   type LoggedClaims,
   ROOT_KEY_SUB,
   readSignInSettings,
-  type SignInCheck,
-  type SignInProof,
+  type SignInTokens,
+  type SignInVerifier,
   signInNotConfiguredError,
 } from './sign-in.ts';
 export { isCompactToken, toTokenError } from './signed-token.ts';
-export { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
+export { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './task-view.ts';
 export {
-  API_TOKEN_PREFIX,
-  checkNewToken,
+  API_TOKEN_NAME_PREFIX,
+  checkTokenNameAndLifetime,
+  getKmsRightsForRoles,
   getMaxTokenLifetimeS,
-  getReaderRights,
   getRevealScopes,
 } from './token-rules.ts';
 export {
   createMasterVerifier,
-  createWorkloadCheck,
   createWorkloadVerifier,
+  createWorkloadVerifierReturningKey,
   looksLikeWorkloadToken,
-  type MasterCredential,
-  type VerifyKeys,
+  type VerifiedMasterCredential,
+  type VerifyKeyProvider,
   type WorkloadIdentity,
 } from './verify.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { zSignInBlock } from '@colonnade/contracts';
-import { findIssuerProblem, listIssuers } from './issuer-health.ts';
+import { findIssuerProblem, listRemoteIssuers } from './issuer-health.ts';
 
 test('lists each issuer once, except for those whose keys are in the settings', () => {
   const rule = { claims: { sub: 'job' }, roles: [] };
@@ -18,7 +18,7 @@ test('lists each issuer once, except for those whose keys are in the settings', 
       { ...rule, name: 'offline', issuer: 'https://kube.example', jwks: { keys: [{ kty: 'RSA' }] } },
     ],
   });
-  assert.deepEqual(listIssuers(settings), ['https://id.example', 'https://ci.example']);
+  assert.deepEqual(listRemoteIssuers(settings), ['https://id.example', 'https://ci.example']);
 });
 
 test('says what is wrong with an issuer', async () => {

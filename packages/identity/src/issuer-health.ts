@@ -17,7 +17,7 @@ const CHECK_WAIT_MS = 300;
 const zKeySet = z.object({ keys: z.array(z.unknown()).min(1) });
 
 /** Lists the issuers that a service has to reach. A CI rule with its own `jwks` needs none. */
-export function listIssuers({ people, ci = [] }: Partial<Issuers> = {}): string[] {
+export function listRemoteIssuers({ people, ci = [] }: Partial<Issuers> = {}): string[] {
   const remoteRules = [...(people ? [people] : []), ...ci.filter(({ jwks }) => jwks === undefined)];
   return [...new Set(remoteRules.map(({ issuer }) => issuer))];
 }
@@ -41,7 +41,7 @@ export function withIssuerVitals(
   readBaseVitals: () => Promise<ServiceVitals>,
   problems: IssuerProblems = new Map(),
 ): () => Promise<ServiceVitals> {
-  const issuers = listIssuers(settings);
+  const issuers = listRemoteIssuers(settings);
   if (issuers.length === 0) return readBaseVitals;
   const check = () => ({
     atMs: performance.now(),

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
-import { type IssuerKeys, issuerUnavailableError } from './oidc-discovery.ts';
+import { type IssuerKeyProvider, issuerUnavailableError } from './oidc-discovery.ts';
 import { isCompactToken } from './signed-token.ts';
 
 /** Only asymmetric algorithms: an unsigned token, or one signed with a shared secret, doesn't prove who issued it. */
@@ -22,7 +22,7 @@ export const OIDC_ALGORITHMS = [
 const CLOCK_TOLERANCE_S = 30;
 
 /** The wording that error messages use for one kind of token and its settings. */
-export type TokenWording = {
+export type TokenErrorWording = {
   /** Such as `the bearer token`. */
   subject: string;
   /** Describes the maximum token age, for example by naming its setting. */
@@ -37,9 +37,9 @@ export type TokenWording = {
  */
 export async function verifyIssuerToken(
   token: string,
-  keys: IssuerKeys,
+  keys: IssuerKeyProvider,
   options: JWTVerifyOptions & { issuer: string; audience: string; requiredClaims: string[] },
-  wording: TokenWording,
+  wording: TokenErrorWording,
 ): Promise<JWTPayload> {
   if (token.length > LIMITS.oidcTokenChars)
     throw tokenRejectedError(
@@ -62,12 +62,12 @@ export async function verifyIssuerToken(
   }
 }
 
-export function tokenRejectedError({ subject }: TokenWording, reason: string): ColonnadeError {
+export function tokenRejectedError({ subject }: TokenErrorWording, reason: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `${subject} was rejected: ${reason}`);
 }
 
 /** Describes what is wrong with the token, or returns undefined if the problem lies with the issuer. */
-function describeTokenProblem(error: unknown, { maxAge }: TokenWording): string | undefined {
+function describeTokenProblem(error: unknown, { maxAge }: TokenErrorWording): string | undefined {
   if (error instanceof errors.JWTExpired)
     return error.claim === 'iat' ? `it is older than ${maxAge}` : 'it has expired';
   if (error instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${error.claim}"`;

@@ -26,7 +26,7 @@ export function buildKeySignInRule(name: string, publicKey: string, role: Role, 
  * Limits the age of self-signed proofs. Otherwise, a clock that runs fast could produce a proof that outlives the
  * record of its use.
  */
-export function getTokenAgeLimit(issuer: string): { maxTokenAge?: number } {
+export function getKeyProofAgeLimit(issuer: string): { maxTokenAge?: number } {
   return issuer === ISSUER ? { maxTokenAge: PROOF_TTL_S } : {};
 }
 
@@ -34,7 +34,7 @@ export function getTokenAgeLimit(issuer: string): { maxTokenAge?: number } {
  * Creates a token for `POST /sign-in` under the given rule.
  * @param url the `url` setting in SIGN_IN_FILE
  */
-export function createKeyProof(secret: Uint8Array, rule: string, url: string): Promise<string> {
+export function createKeyProofToken(secret: Uint8Array, rule: string, url: string): Promise<string> {
   return new SignJWT()
     .setProtectedHeader({ alg: 'EdDSA' })
     .setIssuer(ISSUER)

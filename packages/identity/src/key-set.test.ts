@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import {
   ColonnadeError,
   JWKS_MAX_AGE_MS,
-  JWKS_TRUST_MS,
   type Jwks,
   type PublicJwk,
+  STALE_JWKS_TRUST_MS,
 } from '@colonnade/contracts';
-import { createKeySet } from './key-set.ts';
+import { createKmsPublicKeyCache } from './key-set.ts';
 
 function newKey(kid: string): PublicJwk {
   const { x = '' } = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' });
@@ -34,7 +34,7 @@ function newIssuer(...kids: string[]) {
 
 test('shares one fetch among concurrent callers', async () => {
   const { state, fetchKeys } = newIssuer('a');
-  const keys = createKeySet({ fetchKeys });
+  const keys = createKmsPublicKeyCache({ fetchKeys });
   const results = await Promise.all(Array.from({ length: 20 }, () => keys.find('a')));
   assert.ok(results.every((key) => key?.alg === 'EdDSA'));
   assert.equal(await keys.getIssuer(), 'https://colonnade.example');
@@ -43,11 +43,11 @@ test('shares one fetch among concurrent callers', async () => {
 
 test('refetches the keys for an unknown kid, at most once per cooldown', async () => {
   const { state, fetchKeys } = newIssuer('a');
-  const keys = createKeySet({ fetchKeys, cooldownMs: 60_000 });
+  const keys = createKmsPublicKeyCache({ fetchKeys, cooldownMs: 60_000 });
   await keys.find('a');
   for (let i = 0; i < 100; i += 1) assert.equal(await keys.find(`made-up-${i}`), undefined);
   assert.equal(state.reads, 1);
-  const eager = createKeySet({ fetchKeys, cooldownMs: 0 });
+  const eager = createKmsPublicKeyCache({ fetchKeys, cooldownMs: 0 });
   await eager.find('a');
   state.keys.push(newKey('b'));
   assert.ok(await eager.find('b'));
@@ -57,7 +57,7 @@ test('refetches the keys for an unknown kid, at most once per cooldown', async (
 test('keeps using known keys when a fetch fails, and reports an unknown kid as unavailable', async () => {
   const { state, fetchKeys } = newIssuer('a');
   state.isAway = true;
-  const keys = createKeySet({ fetchKeys, cooldownMs: 0, maxAgeMs: 0 });
+  const keys = createKmsPublicKeyCache({ fetchKeys, cooldownMs: 0, maxAgeMs: 0 });
   await assert.rejects(keys.find('a'), { code: 'kms_unavailable' });
   state.isAway = false;
   assert.ok(await keys.find('a'));
@@ -69,7 +69,7 @@ test('keeps using known keys when a fetch fails, and reports an unknown kid as u
 test('reports an unknown kid as unavailable during the cooldown after a failed fetch', async () => {
   const { state, fetchKeys } = newIssuer('a');
   let now = 0;
-  const keys = createKeySet({ fetchKeys, nowMs: () => now });
+  const keys = createKmsPublicKeyCache({ fetchKeys, nowMs: () => now });
   assert.ok(await keys.find('a'));
   state.isAway = true;
   now += 6000;
@@ -85,10 +85,10 @@ test('trusts keys that cannot be refreshed for a limited time, and recovers afte
   const { state, fetchKeys } = newIssuer('a', 'm');
   state.masterKids = ['m'];
   let now = 0;
-  const keys = createKeySet({ fetchKeys, cooldownMs: 0, nowMs: () => now });
+  const keys = createKmsPublicKeyCache({ fetchKeys, cooldownMs: 0, nowMs: () => now });
   assert.ok(await keys.find('a'));
   state.isAway = true;
-  now += JWKS_TRUST_MS;
+  now += STALE_JWKS_TRUST_MS;
   assert.ok(await keys.find('a'));
   now += 1;
   await assert.rejects(keys.find('a'), { code: 'kms_unavailable' });
@@ -105,7 +105,7 @@ test('trusts keys that cannot be refreshed for a limited time, and recovers afte
 test('drops a barred key at the maximum cache age, however often other keys are looked up', async () => {
   const { state, fetchKeys } = newIssuer('a', 'b');
   let now = 0;
-  const keys = createKeySet({ fetchKeys, nowMs: () => now });
+  const keys = createKmsPublicKeyCache({ fetchKeys, nowMs: () => now });
   assert.ok(await keys.find('a'));
   state.keys = state.keys.filter(({ kid }) => kid !== 'a');
   for (; now <= JWKS_MAX_AGE_MS; now += 100) await keys.find('b');
@@ -115,13 +115,13 @@ test('drops a barred key at the maximum cache age, however often other keys are 
 test('never makes a frequent caller wait for a fetch, and reuses unchanged key objects', async () => {
   const { state, fetchKeys } = newIssuer('a');
   let now = 0;
-  const keys = createKeySet({ fetchKeys, nowMs: () => now });
+  const keys = createKmsPublicKeyCache({ fetchKeys, nowMs: () => now });
   const before = await keys.find('a');
   now = JWKS_MAX_AGE_MS * 0.6;
   state.isHung = true;
   assert.equal(await keys.find('a'), before);
   assert.equal(state.reads, 2);
-  const freshKeys = createKeySet({ fetchKeys, nowMs: () => now });
+  const freshKeys = createKmsPublicKeyCache({ fetchKeys, nowMs: () => now });
   state.isHung = false;
   const first = await freshKeys.find('a');
   now += JWKS_MAX_AGE_MS + 1;
@@ -135,7 +135,7 @@ test('never makes a frequent caller wait for a fetch, and reuses unchanged key o
 test('uses a key for either master tokens or identities, never both', async () => {
   const { state, fetchKeys } = newIssuer('a', 'm');
   state.masterKids = ['m'];
-  const keys = createKeySet({ fetchKeys });
+  const keys = createKmsPublicKeyCache({ fetchKeys });
   assert.deepEqual([await keys.find('m'), await keys.findMasterKey('a')], [undefined, undefined]);
   assert.ok((await keys.find('a')) && (await keys.findMasterKey('m')));
   assert.deepEqual(

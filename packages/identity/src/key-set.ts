@@ -4,9 +4,9 @@ import {
   type CallContext,
   ColonnadeError,
   JWKS_MAX_AGE_MS,
-  JWKS_TRUST_MS,
   type Jwks,
   type PublicJwk,
+  STALE_JWKS_TRUST_MS,
   startCall,
 } from '@colonnade/contracts';
 
@@ -17,7 +17,7 @@ export type VerifyKey = { alg: PublicJwk['alg']; publicKey: KeyObject };
  * An unchanged key keeps its object identity across fetches, so callers can compare keys instead of verifying every
  * signature again.
  */
-export type KeySet = {
+export type KmsPublicKeyCache = {
   /**
    * Returns the `iss` of workload tokens.
    * @throws ColonnadeError `kms_unavailable` if the keys have never been fetched
@@ -41,7 +41,7 @@ export type KeySet = {
   getPublishedKeys(): Promise<{ issuer: string; keys: readonly PublicJwk[] }>;
 };
 
-export type KeySetOptions = {
+export type KmsPublicKeyCacheOptions = {
   fetchKeys: (call: CallContext) => Promise<Jwks>;
   /** The minimum time between fetches that are triggered by an unknown kid or follow a failure. */
   cooldownMs?: number;
@@ -63,9 +63,9 @@ type CachedKeys = {
 };
 
 /** Fetches and caches the public halves of crypto-kms's signing keys on demand. */
-export function createKeySet(options: KeySetOptions): KeySet {
+export function createKmsPublicKeyCache(options: KmsPublicKeyCacheOptions): KmsPublicKeyCache {
   const { fetchKeys, cooldownMs = 5000, maxAgeMs = JWKS_MAX_AGE_MS, fetchTimeoutMs = 1000 } = options;
-  const { trustMs = JWKS_TRUST_MS, nowMs = () => performance.now() } = options;
+  const { trustMs = STALE_JWKS_TRUST_MS, nowMs = () => performance.now() } = options;
   let cached: CachedKeys | undefined;
   let readAtMs = Number.NEGATIVE_INFINITY;
   let triedAtMs = Number.NEGATIVE_INFINITY;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, masterSubject, masterTokenRules } from '@colonnade/contracts';
+import { ColonnadeError, masterTokenSubject, masterTokenVerifyOptions } from '@colonnade/contracts';
 import { assertMutantsRefused } from '@colonnade/test-support/fuzz';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { createKeySet } from './key-set.ts';
+import { createKmsPublicKeyCache } from './key-set.ts';
 import { createMasterVerifier } from './verify.ts';
 
 const nowS = () => Math.floor(Date.now() / 1000);
@@ -18,19 +18,19 @@ async function setUp() {
     master_kids: ['k1'],
   });
   const verify = createMasterVerifier({
-    findKey: createKeySet({ fetchKeys }).findMasterKey,
+    findKey: createKmsPublicKeyCache({ fetchKeys }).findMasterKey,
     verifyWorkload: () => assert.fail(),
   });
   const validClaims = {
-    iss: masterTokenRules.issuer,
-    aud: masterTokenRules.audience,
-    sub: masterSubject('m1'),
+    iss: masterTokenVerifyOptions.issuer,
+    aud: masterTokenVerifyOptions.audience,
+    sub: masterTokenSubject('m1'),
     iat: nowS(),
     nbf: nowS(),
     exp: nowS() + 60,
     jti: 'token-1',
   };
-  const sign = (claims: Readonly<Record<string, unknown>> = {}, typ: string = masterTokenRules.typ) =>
+  const sign = (claims: Readonly<Record<string, unknown>> = {}, typ: string = masterTokenVerifyOptions.typ) =>
     new SignJWT({ ...validClaims, ...claims })
       .setProtectedHeader({ alg: 'EdDSA', typ, kid: 'k1' })
       .sign(privateKey);
@@ -59,5 +59,5 @@ test('accepts a master token only if it meets the rules that the KMS and the mer
 
 test('rejects mutations of valid tokens, whatever the change or encoding', async () => {
   const { sign, check } = await setUp();
-  await assertMutantsRefused([await sign(), await sign({ sub: masterSubject('m2') })], check, 1000);
+  await assertMutantsRefused([await sign(), await sign({ sub: masterTokenSubject('m2') })], check, 1000);
 });

@@ -1,4 +1,4 @@
-import { ColonnadeError, isSafeUrl } from '@colonnade/contracts';
+import { ColonnadeError, isHttpsOrLoopbackUrl } from '@colonnade/contracts';
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
 import { fetchBounded, fetchJson, ISSUER_TIMEOUT_MS, sanitizeIssuerText } from './issuer-fetch.ts';
@@ -18,12 +18,12 @@ const zDiscovery = z.looseObject({ issuer: z.string(), jwks_uri: z.string() });
 type Discovery = z.infer<typeof zDiscovery>;
 
 /** Provides an issuer's keys, fetching them on first use. */
-export type IssuerKeys = {
+export type IssuerKeyProvider = {
   /** @throws ColonnadeError `unavailable` while the issuer cannot be reached or gives an invalid answer */
   get(): Promise<JWTVerifyGetKey>;
 };
 
-export type DiscoveredIssuer = IssuerKeys & {
+export type DiscoveredIssuer = IssuerKeyProvider & {
   /** The UserInfo endpoint, if the issuer has one that is safe to send a token to. It is known after `get`. */
   getUserInfoUrl(): string | undefined;
 };
@@ -32,7 +32,7 @@ export type DiscoveredIssuer = IssuerKeys & {
  * Finds an issuer's JWKS through OpenID Connect Discovery 1.0. Discovery is lazy: if the issuer is down, it is retried
  * when its next token arrives, at most once every five seconds.
  */
-export function createIssuerKeys(
+export function createIssuerKeyProvider(
   issuer: string,
   nowMs: () => number = () => performance.now(),
 ): DiscoveredIssuer {
@@ -71,7 +71,7 @@ export function createIssuerKeys(
     },
     getUserInfoUrl() {
       const url = cached?.document.userinfo_endpoint;
-      return typeof url === 'string' && isSafeUrl(url) ? url : undefined;
+      return typeof url === 'string' && isHttpsOrLoopbackUrl(url) ? url : undefined;
     },
   };
 }
@@ -96,7 +96,7 @@ export async function fetchOidcDiscovery(issuer: string): Promise<Discovery> {
     throw new Error(
       `the issuer is configured as "${issuer}" but calls itself "${sanitizeIssuerText(document.issuer)}", and the two must match exactly`,
     );
-  if (!isSafeUrl(document.jwks_uri))
+  if (!isHttpsOrLoopbackUrl(document.jwks_uri))
     throw new Error("the issuer's jwks_uri is neither https nor on localhost");
   return document;
 }

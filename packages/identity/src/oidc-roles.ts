@@ -10,7 +10,7 @@ import {
   zGroupRoles,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { type TokenWording, tokenRejectedError } from './issuer-token.ts';
+import { type TokenErrorWording, tokenRejectedError } from './issuer-token.ts';
 
 export type GrantedRoles = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
 
@@ -35,7 +35,7 @@ export function mapClaimsToRoles(
   groupRoles: readonly GroupRole[],
   claims: JWTPayload,
   groupsClaim: string,
-  wording: TokenWording,
+  wording: TokenErrorWording,
 ): GrantedRoles {
   if (hasTooManyGroups(claims, groupsClaim)) {
     const reason = `the user has too many groups, so the issuer left out "${groupsClaim}"`;

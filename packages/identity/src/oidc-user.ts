@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { LIMITS, zUserSub } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { type TokenWording, tokenRejectedError } from './issuer-token.ts';
+import { type TokenErrorWording, tokenRejectedError } from './issuer-token.ts';
 
 const ESCAPED_SUFFIX = /~sub-[0-9a-f]{32}$/u;
 
@@ -20,7 +20,7 @@ export function toUserName(subject: string): string {
  * Reads the user name from the given claim.
  * @throws ColonnadeError `unauthorized`
  */
-export function requireUserName(claims: JWTPayload, claim: string, wording: TokenWording): string {
+export function requireUserName(claims: JWTPayload, claim: string, wording: TokenErrorWording): string {
   const subject = claims[claim];
   if (typeof subject !== 'string' || subject === '' || looksLikeEscapedName(subject))
     throw tokenRejectedError(wording, `its claim "${claim}" is missing, or is not a valid user id`);

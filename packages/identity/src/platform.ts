@@ -10,7 +10,7 @@ const DISCOVERY_TTL_MS = 3_600_000;
  * Checks, without any network request, that these settings can be used to verify tokens.
  * @throws ColonnadeError `unprocessable`
  */
-export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
+export function checkPlatformTrustSettings({ issuer, jwks }: PlatformTrust): void {
   const invalidFieldError = (field: string, reason: string) =>
     new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   if (jwks === undefined) {
@@ -32,7 +32,7 @@ export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
  * Verifies tokens of trusted platforms: signature, issuer, subject, audience and expiry.
  * The returned function throws ColonnadeError `unauthorized`, or `unavailable` while the issuer's keys cannot be read.
  */
-export function createPlatformVerifier(): (trust: PlatformTrust, token: string) => Promise<void> {
+export function createPlatformTokenVerifier(): (trust: PlatformTrust, token: string) => Promise<void> {
   const discovered = new Map<string, Promise<JWTVerifyGetKey>>();
   const getKeys = (issuer: string) => {
     const cached = discovered.get(issuer);

@@ -7,16 +7,16 @@ import {
   ColonnadeError,
   clipText,
   LIMITS,
-  type PeopleSettings,
-  ROOT_KEY_RULE,
+  type PeopleSignInSettings,
+  ROOT_KEY_RULE_NAME,
   type SignInIdentity,
   type SignInSettings,
   zSignInSettings,
 } from '@colonnade/contracts';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
-import { type TokenWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
-import { buildKeySignInRule, getTokenAgeLimit } from './key-proof.ts';
-import { createIssuerKeys, type DiscoveredIssuer, type IssuerKeys } from './oidc-discovery.ts';
+import { type TokenErrorWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
+import { buildKeySignInRule, getKeyProofAgeLimit } from './key-proof.ts';
+import { createIssuerKeyProvider, type DiscoveredIssuer, type IssuerKeyProvider } from './oidc-discovery.ts';
 import {
   type GrantedRoles,
   getGroups,
@@ -25,7 +25,7 @@ import {
   splitRolesByScope,
 } from './oidc-roles.ts';
 import { requireUserName } from './oidc-user.ts';
-import { API_TOKEN_PREFIX } from './token-rules.ts';
+import { API_TOKEN_NAME_PREFIX } from './token-rules.ts';
 import { fetchUserInfo } from './user-info.ts';
 
 /** A signed-in person or job, with its roles and expiry time. */
@@ -43,7 +43,7 @@ export type VerifiedSignIn = GrantedRoles & {
 };
 
 /** A token from an issuer. A person's ID token comes with an access token for the UserInfo endpoint. */
-export type SignInProof = { token: string; accessToken?: string | undefined };
+export type SignInTokens = { token: string; accessToken?: string | undefined };
 
 /** The verified claims that a check has read so far, shortened for the log. */
 export type LoggedClaims = { subject?: string; groups?: string[]; groupCount?: number };
@@ -54,29 +54,29 @@ export type LoggedClaims = { subject?: string; groups?: string[]; groupCount?: n
  * @throws ColonnadeError `unauthorized`, `forbidden` (a person without a role), `conflict` (not set up), or
  * `unavailable` (the issuer's keys or its UserInfo endpoint)
  */
-export type SignInCheck = (
-  proof: SignInProof,
+export type SignInVerifier = (
+  proof: SignInTokens,
   rule: string | null,
   nowMs: number,
   loggedClaims?: LoggedClaims,
 ) => Promise<VerifiedSignIn>;
 
 /** A CI job's user name is this prefix followed by the name of its rule. */
-export const CI_PREFIX = 'ci/';
+export const CI_USER_PREFIX = 'ci/';
 /** The user name given to anyone who signs in with the root key. */
-export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
+export const ROOT_KEY_SUB = `${CI_USER_PREFIX}${ROOT_KEY_RULE_NAME}`;
 const ROOT_KEY_LIFETIME_S = 3600;
 const MAX_QUOTED_GROUPS = 20;
 const MAX_QUOTED_CHARS = 200;
 
-const PERSON_WORDING: TokenWording = {
+const PERSON_WORDING: TokenErrorWording = {
   subject: 'the ID token',
   maxAge: `${LIMITS.idTokenAgeMs / 60_000} minutes`,
   fewerGroups:
     'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
 };
-const JOB_WORDING: TokenWording = { ...PERSON_WORDING, subject: "the platform's token" };
-const ROOT_KEY_WORDING: TokenWording = {
+const JOB_WORDING: TokenErrorWording = { ...PERSON_WORDING, subject: "the platform's token" };
+const ROOT_KEY_WORDING: TokenErrorWording = {
   ...PERSON_WORDING,
   subject: 'the proof of the root key',
   maxAge: '2 minutes',
@@ -133,14 +133,14 @@ export function signInNotConfiguredError(method: string): ColonnadeError {
 /**
  * Creates a function that verifies issuers' tokens against these settings. Each issuer's keys are fetched on first use.
  */
-export function createSignInCheck(settings: SignInSettings | undefined): SignInCheck {
+export function createSignInVerifier(settings: SignInSettings | undefined): SignInVerifier {
   const issuers = new Map<string, DiscoveredIssuer>();
   const discover = (issuer: string): DiscoveredIssuer => {
-    const discovered = issuers.get(issuer) ?? createIssuerKeys(issuer);
+    const discovered = issuers.get(issuer) ?? createIssuerKeyProvider(issuer);
     issuers.set(issuer, discovered);
     return discovered;
   };
-  const getRuleKeys = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys =>
+  const getRuleKeys = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeyProvider =>
     jwks === undefined ? discover(issuer) : { get: async () => createLocalJWKSet(jwks) };
   return async (proof, ruleName, nowMs, loggedClaims = {}) => {
     const { token } = proof;
@@ -148,7 +148,7 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
       if (settings?.people === undefined) throw signInNotConfiguredError('sign-in for people');
       return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, loggedClaims);
     }
-    if (ruleName === ROOT_KEY_RULE) {
+    if (ruleName === ROOT_KEY_RULE_NAME) {
       if (settings?.root_public_key === undefined) throw signInNotConfiguredError('root_public_key');
       const rootKeyRule = buildKeySignInRule(
         ruleName,
@@ -174,9 +174,9 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
 }
 
 async function checkPerson(
-  people: PeopleSettings,
+  people: PeopleSignInSettings,
   discovered: DiscoveredIssuer,
-  { token: idToken, accessToken }: SignInProof,
+  { token: idToken, accessToken }: SignInTokens,
   nowMs: number,
   loggedClaims: LoggedClaims,
 ): Promise<VerifiedSignIn> {
@@ -214,7 +214,7 @@ async function checkPerson(
 
 function requirePersonRoles(
   claims: JWTPayload,
-  { roles, groups_claim: claim }: PeopleSettings,
+  { roles, groups_claim: claim }: PeopleSignInSettings,
   loggedClaims: LoggedClaims,
 ): GrantedRoles {
   const groups = getGroups(claims, claim);
@@ -258,7 +258,7 @@ function requirePersonName(claims: JWTPayload, nameClaim: string): string {
       PERSON_WORDING,
       'the issuer has not verified the email address. Verify your address with the issuer, or ask an admin to change "name_claim" in sign_in',
     );
-  if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
+  if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_NAME_PREFIX) || name.startsWith(CI_USER_PREFIX))
     throw tokenRejectedError(
       PERSON_WORDING,
       `its claim "${nameClaim}" contains a name that is reserved for tokens and jobs`,
@@ -268,7 +268,7 @@ function requirePersonName(claims: JWTPayload, nameClaim: string): string {
 
 async function checkJob(
   rule: CiRule & { audience: string },
-  keys: IssuerKeys,
+  keys: IssuerKeyProvider,
   token: string,
   nowMs: number,
   loggedClaims: LoggedClaims,
@@ -280,7 +280,7 @@ async function checkJob(
     audience,
     requiredClaims: [],
     currentDate: new Date(nowMs),
-    ...getTokenAgeLimit(issuer),
+    ...getKeyProofAgeLimit(issuer),
   };
   const claims = await verifyIssuerToken(token, keys, options, wording);
   loggedClaims.subject = shorten(String(claims.sub));
@@ -295,14 +295,14 @@ async function checkJob(
   }
   return {
     ...splitRolesByScope(rule.roles),
-    sub: `${CI_PREFIX}${rule.name}`,
+    sub: `${CI_USER_PREFIX}${rule.name}`,
     identity: { kind: 'ci', issuer, subject: requireSubject(claims, wording) },
     tokenId: undefined,
     expiresAtMs: nowMs + rule.life_s * 1000,
   };
 }
 
-function requireSubject({ sub }: JWTPayload, wording: TokenWording): string {
+function requireSubject({ sub }: JWTPayload, wording: TokenErrorWording): string {
   if (typeof sub === 'string' && sub !== '' && sub.isWellFormed()) return sub;
   throw tokenRejectedError(wording, 'wrong or missing "sub"');
 }

@@ -57,9 +57,10 @@ const MAX_CACHED_TOKENS = 1000;
  * presence are checked on every call.
  * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `options` throw
  */
-export function createTokenCheck<K extends VerifyKey, T extends { kid: string; expiresAtMs: number }>(
-  rules: TokenRules<K, T>,
-): (token: string) => Promise<VerifiedToken<K, T>> {
+export function createCachingTokenVerifier<
+  K extends VerifyKey,
+  T extends { kid: string; expiresAtMs: number },
+>(rules: TokenRules<K, T>): (token: string) => Promise<VerifiedToken<K, T>> {
   // Keyed by digest, so that a memory dump doesn't yield a list of tokens.
   const cache = new Map<string, VerifiedToken<K, T>>();
   return async (token) => {

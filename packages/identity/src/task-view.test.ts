@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   encode,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   taskStateSubject,
-  zTaskEntry,
-  zTaskHeartbeat,
+  zTaskBucketHeartbeat,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
+import { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './task-view.ts';
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
@@ -23,9 +23,9 @@ function createFakeBucket() {
   };
   return {
     bucket,
-    beat: () => put(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: bucket.seq })),
+    beat: () => put(TASK_BUCKET_HEARTBEAT_SUBJECT, encode(zTaskBucketHeartbeat, { v: 1, count: bucket.seq })),
     putTask: (task: string, live: boolean, expires_at_ms: number | null = null) =>
-      put(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms })),
+      put(taskStateSubject(task), encode(zTaskLivenessEntry, { v: 1, live, expires_at_ms })),
     async read(afterSeq: number): Promise<readonly Entry[]> {
       bucket.reads += 1;
       if (bucket.isDown) throw new Error('away');
@@ -38,8 +38,11 @@ function createFakeBucket() {
   };
 }
 
-function openView(bucket: ReturnType<typeof createFakeBucket>, overrides: Partial<TaskViewOptions> = {}) {
-  const view = createTaskView({ read: bucket.read, staleMs: 5000, ...overrides });
+function openView(
+  bucket: ReturnType<typeof createFakeBucket>,
+  overrides: Partial<LiveTaskCacheOptions> = {},
+) {
+  const view = createLiveTaskCache({ read: bucket.read, staleMs: 5000, ...overrides });
   return { ...view, ...startJob({ everyMs: 5, run: view.refresh }) };
 }
 const captureErrorCode = (work: Promise<unknown>) =>
@@ -47,7 +50,7 @@ const captureErrorCode = (work: Promise<unknown>) =>
     () => 'ok',
     (error) => (error as { code: string }).code,
   );
-const waitUntilLive = (view: TaskView, task: string) =>
+const waitUntilLive = (view: LiveTaskCache, task: string) =>
   waitFor('the view', async () => (await captureErrorCode(view.requireLive(task))) === 'ok');
 
 /** Sends heartbeats the way pillar-api does. */
@@ -78,7 +81,7 @@ test('looks up a newly created task immediately', async () => {
   const bucket = createFakeBucket();
   using _heartbeats = startHeartbeats(bucket);
   bucket.putTask('old', true);
-  const view = createTaskView({ read: bucket.read, staleMs: 5000 });
+  const view = createLiveTaskCache({ read: bucket.read, staleMs: 5000 });
   await waitUntilLive(view, 'old');
   bucket.putTask('new', true);
   assert.equal(await captureErrorCode(view.requireLive('new')), 'ok');
@@ -88,7 +91,7 @@ test('reads again to find a task that was created during a read', async () => {
   const bucket = createFakeBucket();
   using _heartbeats = startHeartbeats(bucket);
   bucket.putTask('old', true);
-  const view = createTaskView({ read: bucket.read, staleMs: 5000 });
+  const view = createLiveTaskCache({ read: bucket.read, staleMs: 5000 });
   await waitUntilLive(view, 'old');
   const pendingRefresh = view.refresh();
   bucket.putTask('new', true);

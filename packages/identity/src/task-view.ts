@@ -2,14 +2,14 @@ import {
   ColonnadeError,
   decode,
   parseTaskStateSubject,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   TASK_STATES_STALE_MS,
-  zTaskEntry,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit';
 
 /** The active tasks, for a service that does not read the estate. */
-export type TaskView = {
+export type LiveTaskCache = {
   /**
    * Reads new entries from the bucket. A job must call this at intervals much shorter than `staleMs`.
    * @throws whatever `read` throws
@@ -23,7 +23,7 @@ export type TaskView = {
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
-export type TaskViewOptions = {
+export type LiveTaskCacheOptions = {
   /** Returns the bucket's entries after the given sequence number. */
   read: (afterSeq: number) => Promise<readonly Entry[]>;
   /** The wall clock that task expiry times are compared with. */
@@ -38,7 +38,7 @@ export type TaskViewOptions = {
  * new heartbeat, so clocks on different machines are never compared. After `staleMs` without a heartbeat, every task is
  * refused.
  */
-export function createTaskView(options: TaskViewOptions): TaskView {
+export function createLiveTaskCache(options: LiveTaskCacheOptions): LiveTaskCache {
   const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onError = () => {} } = options;
   let liveTasks = new Map<string, number | null>();
   let seq = 0;
@@ -56,7 +56,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     const requestedAtMs = performance.now();
     for (const entry of await read(seq)) {
       seq = entry.seq;
-      if (entry.subject === TASK_HEARTBEAT_SUBJECT) recordHeartbeat(entry.seq, requestedAtMs);
+      if (entry.subject === TASK_BUCKET_HEARTBEAT_SUBJECT) recordHeartbeat(entry.seq, requestedAtMs);
       else applyEntry(liveTasks, entry);
     }
   };
@@ -96,7 +96,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
 function applyEntry(liveTasks: Map<string, number | null>, { subject, payload }: Entry): void {
   const task = parseTaskStateSubject(subject);
   if (task === undefined) return;
-  const entry = decode(zTaskEntry, payload);
+  const entry = decode(zTaskLivenessEntry, payload);
   if (entry.live) liveTasks.set(task, entry.expires_at_ms);
   else liveTasks.delete(task);
 }

@@ -1,8 +1,8 @@
 // Rules for API tokens that pillar-api and crypto-kms both apply.
 import {
   ColonnadeError,
+  type GRANT_KEY_RIGHTS,
   getRolePermissions,
-  type READER_RIGHTS,
   type Role,
   type RoleScope,
   type SignInSettings,
@@ -10,10 +10,13 @@ import {
 import type { GrantedRoles } from './oidc-roles.ts';
 
 /** When sign-in for people is enabled, new API token names must have this prefix and people's names must not. */
-export const API_TOKEN_PREFIX = 'token/';
+export const API_TOKEN_NAME_PREFIX = 'token/';
 
 /** Returns the rights that crypto-kms grants to a token with these roles. */
-export function getReaderRights({ roles, scopedRoles }: GrantedRoles): (typeof READER_RIGHTS)[number][] {
+export function getKmsRightsForRoles({
+  roles,
+  scopedRoles,
+}: GrantedRoles): (typeof GRANT_KEY_RIGHTS)[number][] {
   const permissions = getRolePermissions([...roles, ...scopedRoles.map(({ role }) => role)]);
   const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
   const admin = permissions.has('token:write') ? (['admin'] as const) : [];
@@ -42,13 +45,16 @@ export function getMaxTokenLifetimeS(settings: SignInSettings | undefined): numb
  * @param lifetimeS undefined if the token never expires
  * @throws ColonnadeError `unprocessable`
  */
-export function checkNewToken(
+export function checkTokenNameAndLifetime(
   settings: SignInSettings | undefined,
   sub: string,
   lifetimeS: number | undefined,
 ): void {
-  if (settings?.people !== undefined && !(sub.startsWith(API_TOKEN_PREFIX) && sub !== API_TOKEN_PREFIX)) {
-    const reason = `sign-in for people is enabled, so name an API token ${API_TOKEN_PREFIX}NAME`;
+  if (
+    settings?.people !== undefined &&
+    !(sub.startsWith(API_TOKEN_NAME_PREFIX) && sub !== API_TOKEN_NAME_PREFIX)
+  ) {
+    const reason = `sign-in for people is enabled, so name an API token ${API_TOKEN_NAME_PREFIX}NAME`;
     throw new ColonnadeError('unprocessable', `sub: ${reason}`, { field: 'sub' });
   }
   const maxLifetimeS = getMaxTokenLifetimeS(settings);

@@ -1,18 +1,18 @@
 import {
   ColonnadeError,
   LIMITS,
-  masterSubject,
-  masterTokenRules,
+  masterTokenSubject,
+  masterTokenVerifyOptions,
   WORKLOAD_LIFETIME_S,
   WORKLOAD_SKEW_S,
   WORKLOAD_TOKEN_TYP,
   type Workload,
-  workloadSubject,
+  workloadTokenSubject,
   zWorkloadClaims,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import type { VerifyKey } from './key-set.ts';
-import { createTokenCheck, type VerifiedToken } from './signed-token.ts';
+import { createCachingTokenVerifier, type VerifiedToken } from './signed-token.ts';
 
 /** The workload that a verified token belongs to. Whether that workload is still alive must be checked separately. */
 export type WorkloadIdentity = {
@@ -27,14 +27,14 @@ export type WorkloadIdentity = {
   expiresAtMs: number;
 };
 
-/** A source of public keys: either a `KeySet` or the KMS's own keys. */
-export type VerifyKeys<K extends VerifyKey = VerifyKey> = {
+/** A source of public keys: either a `KmsPublicKeyCache` or the KMS's own keys. */
+export type VerifyKeyProvider<K extends VerifyKey = VerifyKey> = {
   getIssuer(): Promise<string>;
   find(kid: string | undefined): Promise<K | undefined>;
 };
 
 type VerifyOptions<K extends VerifyKey = VerifyKey> = {
-  keys: VerifyKeys<K>;
+  keys: VerifyKeyProvider<K>;
   audience: string;
   nowMs?: () => number;
 };
@@ -44,17 +44,17 @@ type VerifyOptions<K extends VerifyKey = VerifyKey> = {
  * @returns a function that throws ColonnadeError `unauthorized`, or `kms_unavailable` if there are no keys
  */
 export function createWorkloadVerifier(options: VerifyOptions): (token: string) => Promise<WorkloadIdentity> {
-  const check = createWorkloadCheck(options);
+  const check = createWorkloadVerifierReturningKey(options);
   return async (token) => (await check(token)).content;
 }
 
 /** Like createWorkloadVerifier, but also returns the key that verified the token. */
-export function createWorkloadCheck<K extends VerifyKey>({
+export function createWorkloadVerifierReturningKey<K extends VerifyKey>({
   keys,
   audience,
   nowMs = Date.now,
 }: VerifyOptions<K>): (token: string) => Promise<VerifiedToken<K, WorkloadIdentity>> {
-  const check = createTokenCheck<K, WorkloadIdentity>({
+  const check = createCachingTokenVerifier<K, WorkloadIdentity>({
     subject: 'the identity',
     invalidReason: 'is not a token of a workload',
     nowMs,
@@ -78,7 +78,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
 /**
  * A master's credential: its subject (`master:NAME`) and the ID that distinguishes it from the master's other tokens.
  */
-export type MasterCredential = {
+export type VerifiedMasterCredential = {
   sub: string;
   tokenId: string;
   /** Set only for a token that an admin created, because a host's identity is renewed automatically. */
@@ -96,14 +96,14 @@ export function createMasterVerifier(deps: {
   findKey: (kid: string | undefined) => Promise<VerifyKey | undefined>;
   verifyWorkload: (token: string) => Promise<Pick<WorkloadIdentity, 'workload' | 'sid'>>;
   nowMs?: () => number;
-}): (token: string) => Promise<MasterCredential> {
+}): (token: string) => Promise<VerifiedMasterCredential> {
   const { findKey, verifyWorkload, nowMs = Date.now } = deps;
-  const checkAdminCreatedToken = createTokenCheck({
+  const checkAdminCreatedToken = createCachingTokenVerifier({
     subject: "the master's token",
     invalidReason: 'is not a token of the KMS',
     nowMs,
     findKey,
-    options: () => masterTokenRules,
+    options: () => masterTokenVerifyOptions,
     read: ({ sub, jti, exp }, kid) => {
       // Claims can hold any value, whatever the library's types say.
       if (typeof sub !== 'string' || typeof jti !== 'string' || exp === undefined)
@@ -115,7 +115,7 @@ export function createMasterVerifier(deps: {
     if (!looksLikeWorkloadToken(token)) return (await checkAdminCreatedToken(token)).content;
     const { workload, sid } = await verifyWorkload(token);
     if (workload.kind === 'master' && sid !== undefined)
-      return { sub: masterSubject(workload.master), tokenId: sid };
+      return { sub: masterTokenSubject(workload.master), tokenId: sid };
     throw new ColonnadeError('unauthorized', "the master's token belongs to another workload");
   };
 }
@@ -144,7 +144,7 @@ function parseIdentity(payload: JWTPayload, kid: string): WorkloadIdentity {
   const claims = zWorkloadClaims.safeParse(payload);
   if (!claims.success) throw createIdentityError('has a wrong or missing claim');
   const { sub, jti, sid, gen, iat, exp, colonnade: workload } = claims.data;
-  if (sub !== workloadSubject(workload))
+  if (sub !== workloadTokenSubject(workload))
     throw createIdentityError('has a subject that does not match its workload');
   if (exp - iat > WORKLOAD_LIFETIME_S) throw createIdentityError('has a longer lifetime than is allowed');
   return { workload, sub, jti, sid, kid, gen, expiresAtMs: exp * 1000 };

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { ColonnadeError, int } from '@colonnade/contracts';
 import { z } from 'zod';
-import type { KmsState } from './state/state.ts';
+import type { KmsStateStore } from './state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**
@@ -23,13 +23,16 @@ const zKeyChange = z.strictObject({
   erase_after_ms: int({ min: 0 }).nullable(),
 });
 type KeyChange = z.output<typeof zKeyChange>;
-export type KeyDecision = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
+export type KeyVersionChange = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
 
 type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
-export type KeyRules = { minVersion: number; destructions: ReadonlyMap<number, KeyDestruction> };
+export type KeyVersionRestrictions = {
+  minVersion: number;
+  destructions: ReadonlyMap<number, KeyDestruction>;
+};
 
 /** Replays the decisions in order to get the current rules. */
-function replayChanges(changes: readonly KeyChange[]): KeyRules {
+function replayChanges(changes: readonly KeyChange[]): KeyVersionRestrictions {
   let minVersion = 1;
   const destructions = new Map<number, KeyDestruction>();
   for (const { op, version, at_ms, erase_after_ms } of changes) {
@@ -55,9 +58,9 @@ type VersionStatus = { state: KeyState | undefined; activeVersion: number; nowMs
  * can never be destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
-export function assertSafeDecision(
-  { op, version }: KeyDecision,
-  rules: KeyRules,
+export function assertSafeKeyVersionChange(
+  { op, version }: KeyVersionChange,
+  rules: KeyVersionRestrictions,
   status: VersionStatus,
 ): void {
   if (status.state === undefined)
@@ -97,18 +100,18 @@ export function assertSafeDecision(
 
 /** The log of decisions about one key, shared by all replicas. */
 type ChangeLog = {
-  rules(): KeyRules;
+  rules(): KeyVersionRestrictions;
   /** Reads other replicas' decisions, and returns whether there were any new ones. */
   refresh(): Promise<boolean>;
   /**
    * Appends a decision.
    * @returns false if another replica got there first, in which case the caller must recheck the rules
    */
-  append(decision: KeyDecision, atMs: number): Promise<boolean>;
+  append(decision: KeyVersionChange, atMs: number): Promise<boolean>;
 };
 
 /** @throws ColonnadeError `misconfigured` if a file is corrupt or missing */
-export async function openChangeLog(state: KmsState, dir: string, name: string): Promise<ChangeLog> {
+export async function openChangeLog(state: KmsStateStore, dir: string, name: string): Promise<ChangeLog> {
   state.open(dir);
   let changes: readonly KeyChange[] = [];
   let rules = replayChanges(changes);

@@ -1,8 +1,13 @@
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { assertSafeDecision, type KeyDecision, type KeyRules, openChangeLog } from './change-log.ts';
+import {
+  assertSafeKeyVersionChange,
+  type KeyVersionChange,
+  type KeyVersionRestrictions,
+  openChangeLog,
+} from './change-log.ts';
 import type { Kek, KekProvider } from './envelope.ts';
-import type { KmsState } from './state/state.ts';
+import type { KmsStateStore } from './state/state.ts';
 import {
   computeVersionStates,
   findActiveVersion,
@@ -39,7 +44,7 @@ export type Keyring = KekProvider & {
   hasRootKeyChanged(): boolean;
   /**
    * Creates the next version, which becomes active once every replica has had time to load it.
-   * @param noticeMs an additional delay of at most `MAX_NOTICE_MS`. A rotation without one overtakes such a version,
+   * @param noticeMs an additional delay of at most `MAX_ROTATION_NOTICE_MS`. A rotation without one overtakes such a version,
    * because it may be the response to a leak
    * @throws ColonnadeError `conflict` if a new version is already pending, or `unavailable`
    */
@@ -71,7 +76,7 @@ export type Keyring = KekProvider & {
 type RecordErasure = (version: number, erase: () => Promise<KeyVersion>) => Promise<KeyVersion>;
 
 export type KeyringOptions = {
-  state: KmsState;
+  state: KmsStateStore;
   name: string;
   root: RootKey;
   /** Keys encrypted with this root key are re-encrypted with `root`. Pillar values don't change. */
@@ -91,7 +96,7 @@ export type KeyringOptions = {
 const MAX_PENDING_MS = 3_600_000;
 
 /** The longest that a version is published in addition to `prepublishMs`. */
-export const MAX_NOTICE_MS = 3_600_000;
+export const MAX_ROTATION_NOTICE_MS = 3_600_000;
 
 /**
  * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
@@ -126,11 +131,11 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const listVersions = (): KeyVersion[] =>
     toKeyVersions(files(), log.rules(), useCounter, getEffectiveNowMs());
   const findVersion = (version: number) => listVersions().find((candidate) => candidate.version === version);
-  const applyDecision = async (decision: KeyDecision): Promise<KeyVersion> => {
+  const applyDecision = async (decision: KeyVersionChange): Promise<KeyVersion> => {
     await refresh();
     const activeVersion = findActiveVersion(files(), getEffectiveNowMs())?.version ?? 0;
     const status = { state: findVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
-    assertSafeDecision(decision, log.rules(), status);
+    assertSafeKeyVersionChange(decision, log.rules(), status);
     if (!(await log.append(decision, nowMs())))
       throw new ColonnadeError(
         'conflict',
@@ -139,7 +144,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     return findVersion(decision.version) as KeyVersion;
   };
   const isRotating = (noticeMs: number): boolean => {
-    if (noticeMs > 0) return hasPendingVersion(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS);
+    if (noticeMs > 0) return hasPendingVersion(files(), nowMs(), maxPendingMs + MAX_ROTATION_NOTICE_MS);
     const canOvertake = (file: VersionFile) =>
       file.active_from_ms > nowMs() && file.active_from_ms - file.created_at_ms > prepublishMs;
     const blockingFiles = files().filter((file) => !canOvertake(file));
@@ -183,7 +188,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     ageMs: () =>
       versionFiles.hasRootKeyChanged()
         ? undefined
-        : getActiveVersionAgeMs(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS),
+        : getActiveVersionAgeMs(files(), nowMs(), maxPendingMs + MAX_ROTATION_NOTICE_MS),
     hasRootKeyChanged: versionFiles.hasRootKeyChanged,
     async rotate(noticeMs = 0) {
       await refresh();
@@ -243,7 +248,7 @@ function assertKekInKeyring(
 
 function toKeyVersions(
   files: readonly VersionFile[],
-  { destructions }: KeyRules,
+  { destructions }: KeyVersionRestrictions,
   useCounter: KeyUseCounter,
   nowMs: number,
 ): KeyVersion[] {
@@ -266,7 +271,7 @@ function toKeyVersions(
  * The number of encryptions that each byte of a counter file represents. The byte is written first, so a killed replica
  * may overcount but never undercounts.
  */
-export const KEY_USES_PER_BYTE = 16_384;
+export const KEY_USES_PER_COUNTER_BYTE = 16_384;
 
 /** The maximum number of encryptions with random nonces for one AES-GCM key (NIST SP 800-38D, 8.3). */
 export const MAX_KEY_USES = 2 ** 32;
@@ -282,7 +287,7 @@ export type KeyUseCounter = {
   count(version: number): number;
 };
 
-function openUseCounter(state: KmsState, dir: string): KeyUseCounter {
+function openUseCounter(state: KmsStateStore, dir: string): KeyUseCounter {
   state.open(dir);
   const allowances = new Map<number, number>();
   const getCounterFile = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
@@ -292,15 +297,15 @@ function openUseCounter(state: KmsState, dir: string): KeyUseCounter {
       const remaining = (allowances.get(version) ?? 0) - count;
       allowances.set(version, remaining);
       if (remaining >= 0) return;
-      const bytes = Math.ceil(-remaining / KEY_USES_PER_BYTE);
-      allowances.set(version, remaining + bytes * KEY_USES_PER_BYTE);
+      const bytes = Math.ceil(-remaining / KEY_USES_PER_COUNTER_BYTE);
+      allowances.set(version, remaining + bytes * KEY_USES_PER_COUNTER_BYTE);
       try {
         await state.addToCounter(getCounterFile(version), bytes);
       } catch (error) {
-        allowances.set(version, (allowances.get(version) ?? 0) - bytes * KEY_USES_PER_BYTE);
+        allowances.set(version, (allowances.get(version) ?? 0) - bytes * KEY_USES_PER_COUNTER_BYTE);
         throw error;
       }
     },
-    count: (version) => state.readCounter(getCounterFile(version)) * KEY_USES_PER_BYTE,
+    count: (version) => state.readCounter(getCounterFile(version)) * KEY_USES_PER_COUNTER_BYTE,
   };
 }

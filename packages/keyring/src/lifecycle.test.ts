@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { KEY_USES_PER_BYTE, openKeyring } from './keyring.ts';
+import { KEY_USES_PER_COUNTER_BYTE, openKeyring } from './keyring.ts';
 import { createFolderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
@@ -176,13 +176,13 @@ test('counts encryptions across replicas and never undercounts', async () => {
   await using fixture = await createFixture();
   const replica = await fixture.open();
   const getUseCounts = () =>
-    fixture.ring.versions().map(({ encryptions }) => encryptions / KEY_USES_PER_BYTE);
+    fixture.ring.versions().map(({ encryptions }) => encryptions / KEY_USES_PER_COUNTER_BYTE);
   assert.deepEqual(getUseCounts(), [0, 0]);
   await fixture.ring.prepare(10);
-  await fixture.ring.prepare(KEY_USES_PER_BYTE - 10);
+  await fixture.ring.prepare(KEY_USES_PER_COUNTER_BYTE - 10);
   assert.deepEqual(getUseCounts(), [0, 1]);
   await fixture.ring.prepare(1);
-  await Promise.all(Array.from({ length: 4 }, () => replica.prepare(KEY_USES_PER_BYTE / 2)));
+  await Promise.all(Array.from({ length: 4 }, () => replica.prepare(KEY_USES_PER_COUNTER_BYTE / 2)));
   assert.deepEqual(getUseCounts(), [0, 4]);
   await (await fixture.open()).prepare(1);
   assert.deepEqual(getUseCounts(), [0, 5]);

@@ -1,5 +1,5 @@
 import { createSecretKey } from 'node:crypto';
-import { IDENTITY_KEY, PILLARS_KEY } from '@colonnade/contracts';
+import { IDENTITY_KEY_NAME, PILLARS_KEY_NAME } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { openValue } from './envelope.ts';
 import { openKeyring } from './keyring.ts';
@@ -15,7 +15,7 @@ import { toRootKey } from './versions.ts';
  * @returns a function that decrypts a secret, discards the result, and throws like `openValue`
  * @throws ColonnadeError `misconfigured` if the root key is wrong, or the state is missing or damaged
  */
-export async function openRestoredKeys(
+export async function openBackupDecryptionCheck(
   bus: StateBus,
   dir: string,
   rootKey: string,
@@ -28,7 +28,7 @@ export async function openRestoredKeys(
   };
   const state = await openStreamState({ bus, dir, ...roots });
   const open = (name: string) => openKeyring({ state, name, ...roots, prepublishMs: 0 });
-  await open(IDENTITY_KEY);
-  const keys = await open(PILLARS_KEY);
+  await open(IDENTITY_KEY_NAME);
+  const keys = await open(PILLARS_KEY_NAME);
   return (aad, sealed) => void openValue(keys, aad, sealed);
 }

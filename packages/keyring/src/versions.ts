@@ -3,7 +3,7 @@ import path from 'node:path';
 import { ColonnadeError, decode, int, type KEY_STATES } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from './envelope.ts';
-import type { KmsState } from './state/state.ts';
+import type { KmsStateStore } from './state/state.ts';
 
 export const zKeyName = z
   .string()
@@ -131,7 +131,7 @@ export type VersionFiles = {
 };
 
 type VersionFilesOptions = {
-  state: KmsState;
+  state: KmsStateStore;
   dir: string;
   name: string;
   root: RootKey;
@@ -200,7 +200,12 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
   };
 }
 
-async function readVersion(state: KmsState, dir: string, entry: string, name: string): Promise<VersionFile> {
+async function readVersion(
+  state: KmsStateStore,
+  dir: string,
+  entry: string,
+  name: string,
+): Promise<VersionFile> {
   const file = await state.read(path.join(dir, entry), zVersionFile);
   const matchesName = file !== undefined && file.name === name && getVersionFileName(file.version) === entry;
   if (matchesName) return file;
@@ -220,7 +225,7 @@ export function isSameKeyVersion(
   root: RootKey | undefined,
 ): boolean {
   const { name, version, kid, sealed, created_at_ms } = decode(zVersionFile, content);
-  if (root && sealed?.root === root.id) openKey(root, buildKeyContext(name, version, kid), sealed).fill(0);
+  if (root && sealed?.root === root.id) unsealKey(root, buildKeyContext(name, version, kid), sealed).fill(0);
   return created_at_ms === decode(zVersionFile, earlier).created_at_ms;
 }
 
@@ -237,7 +242,7 @@ async function openVersion(
   if (file.sealed === null) return undefined;
   const context = buildKeyContext(file.name, file.version, file.kid);
   const isOld = oldRoot !== undefined && file.sealed.root === oldRoot.id && oldRoot.id !== root.id;
-  const bytes = openKey(isOld ? oldRoot : root, context, file.sealed);
+  const bytes = unsealKey(isOld ? oldRoot : root, context, file.sealed);
   try {
     if (isOld) {
       const resealedFile = { ...file, sealed: sealKey(root, context, bytes) };
@@ -278,7 +283,7 @@ export function sealKey(root: RootKey, context: string, bytes: Uint8Array): Seal
  * @returns the key's bytes, which the caller must zero after use
  * @throws ColonnadeError `misconfigured` if the root key is wrong or the file was modified
  */
-export function openKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
+export function unsealKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
   const createKeyError = (reason: string) =>
     new ColonnadeError('misconfigured', `the key ${context} ${reason}`);
   if (sealed.root !== root.id)

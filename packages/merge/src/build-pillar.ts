@@ -1,11 +1,11 @@
-import { ColonnadeError, isStopName } from '@colonnade/contracts';
+import { ColonnadeError, isExportStopPillarName } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { attachRawJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
-import type { LayeredKey } from './layers.ts';
+import type { LayeredPillarKey } from './layers.ts';
 import { hasOutlineLayer, isHiddenKey } from './outlines/needed-keys.ts';
 import { createOutlineResolver, type OutlineResolver } from './outlines/resolve.ts';
-import type { MinionFacts } from './outlines/resolver-state.ts';
+import type { MinionNameFacts } from './outlines/resolver-state.ts';
 import { toResolveError } from './outlines/unresolvable.ts';
 
 /**
@@ -15,8 +15,8 @@ import { toResolveError } from './outlines/unresolvable.ts';
  * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
  */
 export function buildPillar(
-  keys: readonly LayeredKey[],
-  facts: MinionFacts,
+  keys: readonly LayeredPillarKey[],
+  facts: MinionNameFacts,
   plaintexts: ReadonlyMap<PillarRecord, Value>,
   grains?: ValueObject,
 ): { pillar: ValueObject; marked: string[] } {
@@ -35,7 +35,7 @@ export function buildPillar(
       resolver ??= createOutlineResolver(createKeyFinder(keys), { facts, grains, plaintexts });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
-        if (!isStopName(key.name)) pillar[key.name] = attachRawJson({}, json);
+        if (!isExportStopPillarName(key.name)) pillar[key.name] = attachRawJson({}, json);
         continue;
       }
       const { value, isMarked } = resolver.resolve(key.name);
@@ -47,7 +47,7 @@ export function buildPillar(
   return { pillar, marked };
 }
 
-function createKeyFinder(keys: readonly LayeredKey[]): (name: string) => LayeredKey | undefined {
+function createKeyFinder(keys: readonly LayeredPillarKey[]): (name: string) => LayeredPillarKey | undefined {
   const byName = new Map(keys.map((key) => [key.name, key]));
   return (name) => byName.get(name);
 }

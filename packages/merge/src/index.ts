@@ -1,26 +1,36 @@
 export { buildPillar } from './build-pillar.ts';
 export { mergeValues, traceMerge } from './deep-merge.ts';
 export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
-export { type LayeredKey, resolveMergeStrategy, toLayeredKeys } from './layers.ts';
+export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from './layers.ts';
 export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
   assertOutlineAllowed,
   assertValidOutline,
   createMarkerError,
   createOutlineError,
-  fillRecipeFacts,
-  readRecipe,
+  fillCertificateRecipeNames,
+  parseGenerateRecipe,
 } from './outlines/check.ts';
 export { getInventoryGrains, listGrainPaths, listPillarGrainPaths, pickGrains } from './outlines/grains.ts';
-export { hasOutlineLayer, isHiddenKey, needsDecryption, selectNeededKeys } from './outlines/needed-keys.ts';
+export {
+  dropUnreferencedHiddenKeys,
+  hasOutlineLayer,
+  isHiddenKey,
+  needsDecryption,
+} from './outlines/needed-keys.ts';
 export { createOutlineResolver, type OutlineResolution, type OutlineResolver } from './outlines/resolve.ts';
-export { buildMinionFacts, type MinionFacts } from './outlines/resolver-state.ts';
+export { buildMinionNameFacts, type MinionNameFacts } from './outlines/resolver-state.ts';
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
-export { describeStop, isStopActive, listStops } from './outlines/stops.ts';
+export { describeStop, isStopActive, listStopReferences } from './outlines/stops.ts';
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
-export { type EstateLookup, type MergePlan, planMerge, requireMaster } from './plan.ts';
+export { type EstateLookup, type MergePlan, planMerge, requireAuthorizedMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
-export { getInventoryFact, limitRuleMemberships, matchesRule, type RuleCandidate } from './rules/evaluate.ts';
+export {
+  type CandidateMinion,
+  getInventoryFact,
+  limitRuleMemberships,
+  matchesRule,
+} from './rules/evaluate.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';

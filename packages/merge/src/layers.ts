@@ -1,16 +1,16 @@
-import { MERGE_OPTIONS_PILLAR, type MergeStrategy, readMergeOptions } from '@colonnade/contracts';
+import { createMergeStrategyLookup, MERGE_OPTIONS_PILLAR, type MergeStrategy } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
 import type { MergedKey, MergedRecords } from './merge-scopes.ts';
 
 /** A pillar name and the records that contribute to its value, most general first. */
-export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
+export type LayeredPillarKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
 
 /** Applies the minion's merge options. @throws ColonnadeError `value_invalid` if they are malformed */
-export function toLayeredKeys(merged: MergedRecords): LayeredKey[] {
+export function toLayeredPillarKeys(merged: MergedRecords): LayeredPillarKey[] {
   const options = merged.get(MERGE_OPTIONS_PILLAR);
-  const strategies = options && readMergeOptions(listLayers(options).map(({ value }) => value));
-  const keys: LayeredKey[] = [];
+  const strategies = options && createMergeStrategyLookup(listLayers(options).map(({ value }) => value));
+  const keys: LayeredPillarKey[] = [];
   for (const [name, key] of merged) {
     if (name === MERGE_OPTIONS_PILLAR) continue;
     const strategy = resolveMergeStrategy(name, strategies?.(name));

@@ -56,7 +56,7 @@ export function planMerge(
   const master = view.master(request.master);
   const minion = view.minion(request.master, request.minionId);
   const tree = view.tree();
-  requireMaster(master, request.tokenId);
+  requireAuthorizedMaster(master, request.tokenId);
   if (minion === undefined) return { kind: 'unknown_minion', onUnknownMinion: master.onUnknownMinion };
   const allowedEnvs = policy === 'trust' ? undefined : master.envs;
   const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, allowedEnvs);
@@ -73,7 +73,7 @@ export function planMerge(
 }
 
 /** @throws ColonnadeError `unknown_master`, or `unauthorized` if the master no longer lists the token */
-export function requireMaster(
+export function requireAuthorizedMaster(
   master: { tokenIds: readonly string[] } | undefined,
   tokenId: string | undefined,
 ): asserts master {

@@ -1,4 +1,4 @@
-import { foldPolicies, getDefinitionKind } from '@colonnade/policies';
+import { getDefinitionKind, replaceDefinitionsWithPolicies } from '@colonnade/policies';
 import type { ValueObject } from '@colonnade/value';
 import type { MergedRecords } from './merge-scopes.ts';
 
@@ -11,5 +11,8 @@ export function hasPolicyDefinitions(merged: MergedRecords): boolean {
 /** Adds the ordered policies to a merged pillar. Returns the same object if the merge has no definitions. */
 export function withPolicies(pillar: ValueObject, merged: MergedRecords, hasBase: boolean): ValueObject {
   if (!hasPolicyDefinitions(merged)) return pillar;
-  return foldPolicies(pillar, { isSecret: (name) => merged.get(name)?.winner.isSecret === true, hasBase });
+  return replaceDefinitionsWithPolicies(pillar, {
+    isSecret: (name) => merged.get(name)?.winner.isSecret === true,
+    hasBase,
+  });
 }

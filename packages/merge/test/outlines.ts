@@ -3,11 +3,11 @@ import { joinOutline, type MergeStrategy } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   createOutlineResolver,
+  dropUnreferencedHiddenKeys,
   isHiddenKey,
-  type LayeredKey,
-  selectNeededKeys,
+  type LayeredPillarKey,
   toResolveError,
 } from '../src/index.ts';
 
@@ -35,11 +35,11 @@ export function deliver(names: LayersByName, mode: 'opened' | 'blind' = 'opened'
     );
     return record;
   };
-  const allKeys = Object.entries(names).map(([name, { strategy = 'whole', layers }]): LayeredKey => {
+  const allKeys = Object.entries(names).map(([name, { strategy = 'whole', layers }]): LayeredPillarKey => {
     return { name, strategy, layers: (strategy === 'whole' ? layers.slice(-1) : layers).map(toRecord) };
   });
-  const keys = new Map(selectNeededKeys(allKeys).map((key) => [key.name, key]));
-  const facts = buildMinionFacts('m1', 'web-1.example');
+  const keys = new Map(dropUnreferencedHiddenKeys(allKeys).map((key) => [key.name, key]));
+  const facts = buildMinionNameFacts('m1', 'web-1.example');
   const availablePlaintexts = mode === 'blind' ? undefined : plaintexts;
   const { resolve, problems } = createOutlineResolver((name) => keys.get(name), {
     facts,

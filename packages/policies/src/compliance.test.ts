@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCompliance, type StateReturn } from './compliance.ts';
+import { checkCompliance, type SaltStateResult } from './compliance.ts';
 
 const expected = [
   { id: 'r/a', policy: 'merged:t', digest: '1' },
@@ -16,7 +16,7 @@ const state = (id: string, result: boolean | null, name = '') => ({
 });
 const marker = state('policy merged:t', true, 'r/a@1 r/ab@2');
 
-const CASES: [what: string, StateReturn[], string][] = [
+const CASES: [what: string, SaltStateResult[], string][] = [
   ['no run', [], 'missing missing'],
   [
     'a state of one directive fails',

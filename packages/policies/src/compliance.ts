@@ -1,4 +1,4 @@
-import { type ExpectedDirective, POLICIES_KEY } from '@colonnade/contracts';
+import { type ExpectedDirective, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { z } from 'zod';
 
@@ -12,7 +12,7 @@ const zDeliveredPolicies = z.array(
 
 /** Lists the directives that should report a result for a compiled pillar, in run order. */
 export function listExpectedDirectives(pillar: ValueObject): ExpectedDirective[] {
-  return (zDeliveredPolicies.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
+  return (zDeliveredPolicies.safeParse(pillar[POLICIES_PILLAR_KEY]).data ?? []).flatMap(
     ({ id: policy, directives, discarded }) => [
       ...directives.map((directive) => ({ ...directive, policy })),
       ...discarded.map(({ id, reason }) => ({ id, policy, discarded: reason })),
@@ -21,7 +21,13 @@ export function listExpectedDirectives(pillar: ValueObject): ExpectedDirective[]
 }
 
 /** One state of a run. `result` is null for a change that `test=True` did not make. */
-export type StateReturn = { id: string; name: string; sls: string; result: boolean | null; comment: string };
+export type SaltStateResult = {
+  id: string;
+  name: string;
+  sls: string;
+  result: boolean | null;
+  comment: string;
+};
 type ComplianceReport = {
   id: string;
   status: 'applied' | 'failed' | 'missing' | 'discarded';
@@ -34,7 +40,7 @@ const MARKER = 'policy ';
 /** Compares the states of a run, given in execution order, with what was expected. */
 export function checkCompliance(
   expected: readonly ExpectedDirective[],
-  states: readonly StateReturn[],
+  states: readonly SaltStateResult[],
 ): ComplianceReport[] {
   const byOwner = groupByOwner(expected, states);
   return expected.map(({ id, policy, digest = '', discarded }): ComplianceReport => {
@@ -62,7 +68,7 @@ export function checkCompliance(
 }
 
 /** A state belongs to the policy or directive that its ID starts with, or else to the most recently started policy. */
-function groupByOwner(expected: readonly ExpectedDirective[], states: readonly StateReturn[]) {
+function groupByOwner(expected: readonly ExpectedDirective[], states: readonly SaltStateResult[]) {
   const owners = new Set(expected.flatMap(({ id, policy }) => [id, policy]));
   let current = '';
   return Map.groupBy(

@@ -4,7 +4,7 @@ const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f
  * Reads default-directive-names.conf, a Java properties file that maps `ID` or `ID/VERSION` to a name. The file may be
  * UTF-8 or, as in Rudder, Latin-1.
  */
-export function parseDefaultNames(content: Uint8Array): ReadonlyMap<string, string> {
+export function parseDefaultDirectiveNames(content: Uint8Array): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   let entry = '';
   for (const line of [...decodeText(content).split(/\r\n|\r|\n/u), '']) {

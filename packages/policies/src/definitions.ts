@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { ColonnadeError, decodeTree, int, zTechniqueInstances, zValue } from '@colonnade/contracts';
+import { ColonnadeError, decodeTree, int, zTechniqueInstanceMode, zValue } from '@colonnade/contracts';
 import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { z } from 'zod';
 import { type DefinitionKind, getDefinitionKind, REQUIRED_FIELD_BY_KIND } from './kinds.ts';
@@ -28,7 +28,7 @@ const commonFields = {
 /** The fields of a handwritten technique.yaml. */
 export const zTechniqueFile = z.strictObject({
   ...commonFields,
-  instances: zTechniqueInstances,
+  instances: zTechniqueInstanceMode,
   /** A JSON Schema for the parameters of the technique's directives. */
   parameters: zMapping.optional(),
 });

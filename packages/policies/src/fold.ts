@@ -1,4 +1,4 @@
-import { POLICIES_KEY } from '@colonnade/contracts';
+import { POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import { orderedEntries, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { type PolicyDefinition, parsePolicyDefinition } from './definitions.ts';
 import { orderPolicies, type Policy } from './order.ts';
@@ -8,7 +8,7 @@ import { orderPolicies, type Policy } from './order.ts';
  * minion. Secrets and malformed definitions remain ordinary pillars.
  * @param options if `hasBase` is false, the techniques (which live in `base`) are missing, so no list is produced
  */
-export function foldPolicies(
+export function replaceDefinitionsWithPolicies(
   pillar: ValueObject,
   options: { isSecret: (name: string) => boolean; hasBase: boolean },
 ): ValueObject {
@@ -20,7 +20,7 @@ export function foldPolicies(
     else entries.push([name, value]);
   }
   const policies = options.hasBase ? orderPolicies(definitions) : [];
-  if (policies.length > 0) entries.push([POLICIES_KEY, policies.map(toSaltPolicy)]);
+  if (policies.length > 0) entries.push([POLICIES_PILLAR_KEY, policies.map(toSaltPolicy)]);
   return toOrderedObject(entries);
 }
 

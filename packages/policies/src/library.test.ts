@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseDefaultNames } from './default-names.ts';
+import { parseDefaultDirectiveNames } from './default-names.ts';
 import { readTechniqueLibrary } from './library.ts';
 
 const folder = (path: string, overrides: Record<string, string | undefined> = {}) =>
@@ -14,7 +14,7 @@ test('parses default names with any separator, comments, escapes and either enco
     '# a \\\r\n! b\r\na= Site <host>: <port>\r\na/2.0: Café\r\n  b   one \\\r\n   two\r\nc\\:d=\\u00e9\\\\\r\ne=\r\n';
   const expected = { a: 'Site <host>: <port>', 'a/2.0': 'Café', b: 'one two', 'c:d': 'é\\' };
   for (const content of [Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1')]) {
-    assert.deepEqual(Object.fromEntries(parseDefaultNames(content)), expected);
+    assert.deepEqual(Object.fromEntries(parseDefaultDirectiveNames(content)), expected);
   }
 });
 

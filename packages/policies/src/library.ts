@@ -7,7 +7,7 @@ import {
   type ValueObject,
   valueFromSaltYaml,
 } from '@colonnade/value';
-import { parseDefaultNames } from './default-names.ts';
+import { parseDefaultDirectiveNames } from './default-names.ts';
 import { parsePolicyDefinition, stripTechniqueVersion, zTechniqueFile } from './definitions.ts';
 
 /** A repository's files, by path. `link` marks a symbolic link or a submodule. */
@@ -25,7 +25,7 @@ const TECHNIQUE_FILE = 'technique.yaml';
  */
 export function readTechniqueLibrary(files: RepositoryFiles): TechniqueLibraryEntry[] {
   const names = files.get(DEFAULT_NAMES_FILE);
-  const defaults = parseDefaultNames(typeof names === 'object' ? names : new Uint8Array());
+  const defaults = parseDefaultDirectiveNames(typeof names === 'object' ? names : new Uint8Array());
   const entries = findFolders([...files.keys()]).map((path) => readEntry(path, files, defaults));
   for (const entry of entries) {
     const duplicate = entries.find((other) => other !== entry && other.id === entry.id);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { fromPlain, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { parsePolicyDefinition } from './definitions.ts';
 import { explainPolicies } from './explain.ts';
-import { foldPolicies } from './fold.ts';
+import { replaceDefinitionsWithPolicies } from './fold.ts';
 
 type Pillars = Record<string, unknown>;
 const technique = (instances: string, overrides = {}) => ({
@@ -19,7 +19,11 @@ const explain = (pillars: Pillars) =>
 const order = (pillars: Pillars) =>
   explain(pillars).map(({ directives }) => directives.map(({ directive }) => directive).join('+'));
 const fold = (pillars: Pillars, overrides = {}) =>
-  foldPolicies(fromPlain(pillars) as ValueObject, { isSecret: () => false, hasBase: true, ...overrides });
+  replaceDefinitionsWithPolicies(fromPlain(pillars) as ValueObject, {
+    isSecret: () => false,
+    hasBase: true,
+    ...overrides,
+  });
 
 const THREE_RULES: Pillars = {
   ...Object.fromEntries(

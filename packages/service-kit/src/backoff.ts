@@ -1,5 +1,5 @@
 /** Controls how the retry delay grows with repeated failures. */
-export type Backoff = {
+export type BackoffOptions = {
   /** The delay after the first failure. */
   firstMs: number;
   /** The maximum delay. If unset, every delay is `firstMs`. */
@@ -21,7 +21,11 @@ export const STANDARD_JITTER = [0.75, 1] as const;
  * @param failures the number of consecutive failures, starting at 1
  * @param random the position within the jitter range, from 0 to 1
  */
-export function computeBackoffMs(failures: number, backoff: Backoff, random: number = Math.random()): number {
+export function computeBackoffMs(
+  failures: number,
+  backoff: BackoffOptions,
+  random: number = Math.random(),
+): number {
   const { firstMs, maxMs = firstMs, factor = 2, jitter: [minJitter, maxJitter] = [1, 1] } = backoff;
   const baseDelayMs = Math.min(firstMs * factor ** Math.min(failures - 1, 64), maxMs);
   return Math.round(baseDelayMs * (minJitter + (maxJitter - minJitter) * random));

@@ -111,7 +111,7 @@ export function busSettings(user: string) {
 }
 
 /** The health and metrics settings for a service that has no other HTTP server. */
-export function opsSettings(defaultPort: number, purpose = 'health and metrics') {
+export function opsServerSettings(defaultPort: number, purpose = 'health and metrics') {
   return {
     opsHost: setting('OPS_HOST', plainText, { help: `Listen address for ${purpose}`, default: '127.0.0.1' }),
     opsPort: setting('OPS_PORT', portNumber, {

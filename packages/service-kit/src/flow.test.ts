@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, decode, encodeOrdered, zFlowState } from '@colonnade/contracts';
-import { createFlows } from './flow.ts';
+import { createFlowHealthRegistry } from './flow.ts';
 import { createMetrics } from './telemetry.ts';
 
 function createFlowsWithClock() {
   const clock = { ms: 0.5 };
   const metric = { inc() {}, set() {} } as never;
-  return { clock, ...createFlows({ counter: () => metric, gauge: () => metric }, () => clock.ms) };
+  return {
+    clock,
+    ...createFlowHealthRegistry({ counter: () => metric, gauge: () => metric }, () => clock.ms),
+  };
 }
 
 test('a run of failures ends without any traffic, and the next one starts from nothing', () => {

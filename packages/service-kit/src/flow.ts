@@ -8,7 +8,7 @@ import {
 import type { Counter, Gauge } from 'prom-client';
 
 /** Records what goes wrong in one queue, consumer or kind of request, for both the metrics and `colonnade health`. */
-export type Flow = {
+export type FlowHealthRecorder = {
   /**
    * Records a failure. A run of failures ends by itself once they stop, so it needs no traffic to clear.
    * @param retryInMs for work that is retried, the longest time until the next attempt
@@ -23,15 +23,15 @@ export type Flow = {
   recordDrops(count: number, cause: unknown): void;
 };
 
-export type Flows = {
+export type FlowHealthRegistry = {
   /** @param subject the flow's subject, such as a master. It becomes a label, so a stranger must not get to choose it */
-  flow(name: FlowName, subject?: string): Flow;
+  flow(name: FlowName, subject?: string): FlowHealthRecorder;
   /** Returns the flows that have something to report, for the vitals. */
   readFlows(): FlowState[];
 };
 
 /** The kinds of metric that flows are counted in. */
-export type Meters = {
+export type MetricFactory = {
   counter<L extends string>(name: string, help: string, labels: readonly L[]): Counter<L>;
   gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
 };
@@ -55,14 +55,17 @@ const MAX_SUBJECTS = 500;
 const MAX_ERROR_CHARS = 300;
 
 /** @param nowMs a monotonic clock */
-export function createFlows(metrics: Meters, nowMs: () => number = () => performance.now()): Flows {
+export function createFlowHealthRegistry(
+  metrics: MetricFactory,
+  nowMs: () => number = () => performance.now(),
+): FlowHealthRegistry {
   const labelNames = ['flow', 'about'] as const;
   const failures = metrics.counter('flow_failures_total', 'Failed requests, batches and rounds', labelNames);
   const drops = metrics.counter('flow_dropped_total', 'Items that were permanently lost', labelNames);
   const lengths = metrics.gauge('flow_waiting', 'Items that are waiting inside the process', labelNames);
-  const flowsByKey = new Map<string, { tracked: TrackedFlow; flow: Flow }>();
+  const flowsByKey = new Map<string, { tracked: TrackedFlow; flow: FlowHealthRecorder }>();
 
-  const track = (tracked: TrackedFlow): Flow => {
+  const track = (tracked: TrackedFlow): FlowHealthRecorder => {
     const labels = { flow: tracked.name, about: tracked.about };
     const getIfActive = <Run extends { untilMs: number }>(run: Run | undefined) =>
       run !== undefined && nowMs() < run.untilMs ? run : undefined;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pino } from 'pino';
-import { createHealth, createOpsServer } from './health.ts';
+import { createOpsServer, createReadinessTracker } from './health.ts';
 import { createMetrics } from './telemetry.ts';
 
 test('readiness reflects its checks and names the failing one, while liveness ignores them', async () => {
-  const health = createHealth();
+  const health = createReadinessTracker();
   let broken = false;
   health.addCheck('store', () => {
     if (broken) throw new Error('no answer');
@@ -42,7 +42,7 @@ test('readiness reflects its checks and names the failing one, while liveness ig
 });
 
 test('a hanging check fails readiness, is started only once, and recovers when it returns', async () => {
-  const health = createHealth();
+  const health = createReadinessTracker();
   let startedCount = 0;
   let checkDone = Promise.withResolvers<void>();
   health.addCheck('redis', () => {

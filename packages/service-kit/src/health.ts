@@ -11,7 +11,7 @@ export type Readiness = { ok: boolean; checks: readonly CheckResult[] };
  * Tracks a service's readiness. Liveness deliberately ignores dependencies: a process that responds is alive, and
  * restarting it won't bring back a store or the bus.
  */
-export type Health = {
+export type ReadinessTracker = {
   /**
    * Adds a check, which fails by throwing an error whose message is safe to show. It should query the dependency itself
    * rather than cached state. Concurrent callers share one run of the check.
@@ -28,7 +28,7 @@ export type Health = {
 
 const CHECK_TIMEOUT_MS = 2000;
 
-export function createHealth(): Health {
+export function createReadinessTracker(): ReadinessTracker {
   const checks = new Map<string, () => Promise<void>>();
   const optional = new Set<string>();
   let draining = false;
@@ -83,7 +83,7 @@ export type OpsRoute = { path: string; respond: () => Promise<OpsResponse> | Ops
 export type OpsServer = AsyncDisposable & { url: string };
 
 /** The three routes of every service: liveness, readiness and metrics. */
-export function createOpsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[] {
+export function createOpsRoutes(health: ReadinessTracker, metrics: Metrics): readonly OpsRoute[] {
   const json = (status: number, body: object): OpsResponse => ({
     status,
     contentType: 'application/json',
@@ -113,7 +113,7 @@ export function createOpsRoutes(health: Health, metrics: Metrics): readonly OpsR
 export async function createOpsServer(options: {
   host: string;
   port: number;
-  health: Health;
+  health: ReadinessTracker;
   metrics: Metrics;
   logger: Logger;
   extraRoutes?: readonly OpsRoute[];

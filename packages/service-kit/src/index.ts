@@ -3,7 +3,7 @@ export {
   compatibilitySettings,
   type InferConfig,
   logSettings,
-  opsSettings,
+  opsServerSettings,
   optionalSecretSetting,
   optionalSetting,
   readConfig,
@@ -20,14 +20,14 @@ export {
   monitorLock,
 } from './file-lock.ts';
 export {
-  createHealth,
   createOpsRoutes,
   createOpsServer,
-  type Health,
+  createReadinessTracker,
   type OpsResponse,
   type OpsRoute,
   type OpsServer,
   type Readiness,
+  type ReadinessTracker,
 } from './health.ts';
 export { type RunningService, runService } from './run-service.ts';
 export { coalesceCalls, pause, waitForAbort, withTimeout } from './scheduling.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceVitals } from '@colonnade/contracts';
-import type { Health } from './health.ts';
+import type { ReadinessTracker } from './health.ts';
 import { coalesceCalls } from './scheduling.ts';
 
 const RECHECK_INTERVAL_MS = 2000;
@@ -9,8 +9,8 @@ const RECHECK_INTERVAL_MS = 2000;
  * Adds the failing readiness checks to a process's vitals. The checks can take longer than a caller waits, so each read
  * only starts them, and they repeat until they pass. A process that is shutting down reports none.
  */
-export function withReadiness<Args extends unknown[]>(
-  health: Pick<Health, 'ready'>,
+export function withReadinessVitals<Args extends unknown[]>(
+  health: Pick<ReadinessTracker, 'ready'>,
   read: (...args: Args) => Promise<ServiceVitals>,
 ): (...args: Args) => Promise<ServiceVitals> {
   let failing: { check: string; reason: string; sinceMs: number }[] = [];

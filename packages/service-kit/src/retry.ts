@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Backoff, computeBackoffMs } from './backoff.ts';
+import { type BackoffOptions, computeBackoffMs } from './backoff.ts';
 
 export type PollOptions = {
   /** Measured on the monotonic clock. There is always one attempt, but no pause that would end after this limit. */
   timeoutMs: number;
   /** The pause between attempts, which is fixed if it is a number of milliseconds. */
-  pause: number | Backoff;
+  pause: number | BackoffOptions;
   /** Ends a pause with an `AbortError`. */
   signal?: AbortSignal | undefined;
 };

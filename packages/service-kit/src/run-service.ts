@@ -1,7 +1,7 @@
 import { ColonnadeError, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import type { Settings } from './config.ts';
 import { installDnsFallback } from './dns-fallback.ts';
-import { trackFileCopies } from './restart/file-copies.ts';
+import { trackInMemoryFileCopies } from './restart/file-copies.ts';
 import { registerNeededFiles, watchNeededFiles } from './restart/needed-files.ts';
 import { listSettingFiles } from './restart/setting-files.ts';
 import { retryStart } from './retry-start.ts';
@@ -39,7 +39,7 @@ export async function runService(options: {
     const stopRequested = waitForStopSignal();
     const tracing = await startTracing(options.name, logger);
     const running = await retryStart(() => options.start(process.env, logger), stopRequested, logger);
-    registerNeededFiles(trackFileCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
+    registerNeededFiles(trackInMemoryFileCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
     const fileWatcher = watchNeededFiles(logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');

@@ -12,7 +12,7 @@ export function createSecret(text: string): Secret {
 
 const privateFiles = new Set<string>();
 
-export const wasReadPrivately = (path: string): boolean => privateFiles.has(path);
+export const wasReadAsPrivateFile = (path: string): boolean => privateFiles.has(path);
 
 /**
  * Reads a secret file, which must be accessible only to its owner.

@@ -1,6 +1,6 @@
 import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { createFlows, type Flows, type Meters } from './flow.ts';
+import { createFlowHealthRegistry, type FlowHealthRegistry, type MetricFactory } from './flow.ts';
 import { addProcessMetrics } from './process-metrics.ts';
 import { getCurrentTraceId } from './spans.ts';
 
@@ -73,8 +73,8 @@ function describeError(error: unknown): object {
 }
 
 /** The metrics of one service. Names get the prefix `colonnade_`; labels must stay low in cardinality. */
-export type Metrics = Flows &
-  Meters & {
+export type Metrics = FlowHealthRegistry &
+  MetricFactory & {
     /** Creates a histogram of durations in seconds. */
     histogram<L extends string>(
       name: string,
@@ -105,7 +105,7 @@ export function createMetrics(service: string): Metrics {
   let processMetrics: Promise<void> | undefined;
   const registers = [registry];
   const addPrefix = (name: string) => `colonnade_${name}`;
-  const meters: Omit<Metrics, keyof Flows> = {
+  const meters: Omit<Metrics, keyof FlowHealthRegistry> = {
     counter: (name, help, labels) =>
       new Counter({ name: addPrefix(name), help, labelNames: [...labels], registers }),
     gauge: (name, help, labels) =>
@@ -125,5 +125,5 @@ export function createMetrics(service: string): Metrics {
     },
     contentType: registry.contentType,
   };
-  return { ...meters, ...createFlows(meters) };
+  return { ...meters, ...createFlowHealthRegistry(meters) };
 }

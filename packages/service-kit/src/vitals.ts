@@ -154,4 +154,4 @@ export function parseTlsServers(name: string, addresses: string, defaultPort: nu
   });
 }
 
-export { withReadiness } from './readiness-vitals.ts';
+export { withReadinessVitals } from './readiness-vitals.ts';

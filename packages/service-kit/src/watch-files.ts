@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Flows } from './flow.ts';
+import type { FlowHealthRegistry } from './flow.ts';
 import { startJobs } from './jobs/table.ts';
 
 /** A file, which is undefined if its setting is unset, and a function that throws if the service could not use it. */
@@ -17,7 +17,10 @@ const validAuthorities = new Map<string, string>();
  * Tells `colonnade health` about reloadable files that have become unusable. A service carries on with what it last
  * loaded, so nothing else may fail until it restarts.
  */
-export function watchFiles(flows: Flows | undefined, files: readonly WatchedFile[]): AsyncDisposable {
+export function monitorFileValidity(
+  flows: FlowHealthRegistry | undefined,
+  files: readonly WatchedFile[],
+): AsyncDisposable {
   const jobs = files.flatMap(([file, check]) => {
     if (flows === undefined || file === undefined) return [];
     const run = () => void check(file);

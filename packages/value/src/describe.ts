@@ -1,6 +1,6 @@
 import { stringifyOrdered } from './canonical.ts';
 import { escapeInvisible } from './invisible.ts';
-import type { Respelling, YamlOmission } from './parse-input.ts';
+import type { NormalizedScalar, YamlOmission } from './parse-input.ts';
 import type { Value } from './value.ts';
 
 export const VALUE_TYPES = ['text', 'number', 'boolean', 'null', 'list', 'mapping'] as const;
@@ -21,7 +21,7 @@ export function describeValueType(type: ValueType): string {
 }
 
 /** Describes a value without revealing it: `text, 8 characters`, `mapping, 3 keys`. */
-export function describeValue(value: Value): string {
+export function describeValueShape(value: Value): string {
   if (typeof value === 'string') return describeText(value);
   if (Array.isArray(value)) return `list, ${pluralize(value.length, 'item')}`;
   if (typeof value !== 'object' || value === null) return getValueType(value);
@@ -61,8 +61,8 @@ function pluralize(amount: number, noun: string): string {
  * Describes a scalar that is stored differently from how it was written. For a secret, neither form is shown.
  * @param isSecret with `perhaps`, the message gives the column instead of the two forms
  */
-export function describeRespelling(
-  { written, value, column }: Respelling,
+export function describeNormalizedScalar(
+  { written, value, column }: NormalizedScalar,
   isSecret: boolean | 'perhaps',
 ): string {
   const subject = isSecret === 'perhaps' ? `the unquoted value in column ${column}` : 'an unquoted value';
@@ -73,7 +73,7 @@ export function describeRespelling(
 }
 
 /** Describes what YAML may have dropped from a secret, without revealing it. */
-export function describeOmission({ kind }: YamlOmission): string {
+export function describeSecretYamlOmission({ kind }: YamlOmission): string {
   const problem = {
     empty: 'a field of the secret is empty or only a comment, and becomes null',
     comment: 'a comment after an unquoted value is left out of the secret',

@@ -1,6 +1,6 @@
 import { diffArrays } from 'diff';
 import { stringifyOrdered } from './canonical.ts';
-import { orderedEntries, valuesIdentical } from './key-order.ts';
+import { orderedEntries, valuesEqualWithKeyOrder } from './key-order.ts';
 import type { PathStep } from './outline/paths.ts';
 import { isMapping, type Value } from './value.ts';
 
@@ -22,7 +22,7 @@ export function* findDifferences(
   isLeaf: IsLeaf,
   steps: readonly PathStep[] = [],
 ): Generator<ValueDifference> {
-  if (valuesIdentical(before, after)) return;
+  if (valuesEqualWithKeyOrder(before, after)) return;
   if (Array.isArray(before) && Array.isArray(after)) return yield* compareLists(before, after, isLeaf, steps);
   if (!isMapping(before) || !isMapping(after) || isLeaf(before) || isLeaf(after)) {
     yield { steps, before, after };

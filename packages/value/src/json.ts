@@ -1,15 +1,15 @@
 // The part of this package that also runs in a browser.
 export { stringifyOrdered } from './canonical.ts';
 export {
-  describeOmission,
-  describeRespelling,
-  describeValue,
+  describeNormalizedScalar,
+  describeSecretYamlOmission,
+  describeValueShape,
   describeValueType,
   getValueType,
   type ValueType,
 } from './describe.ts';
 export { escapeInvisible, formatName, getNameWarning } from './invisible.ts';
-export { orderedEntries, toOrderedObject, valuesIdentical } from './key-order.ts';
+export { orderedEntries, toOrderedObject, valuesEqualWithKeyOrder } from './key-order.ts';
 export { parseValue } from './parse.ts';
 export {
   asExactText,

@@ -2,7 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
 import { stringifyCanonical, stringifyOrdered } from './canonical.ts';
-import { isIndexKey, orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './key-order.ts';
+import {
+  isIndexKey,
+  orderedEntries,
+  orderedKeys,
+  toOrderedObject,
+  valuesEqualWithKeyOrder,
+} from './key-order.ts';
 import { parseValue } from './parse.ts';
 import { fromPlain } from './plain.ts';
 import { type ValueObject, valuesEqual } from './value.ts';
@@ -53,6 +59,8 @@ test('values that differ only in key order are equal but not identical', () => {
   const a = parseValue('{"x":{"b":1,"2":1}}');
   const b = parseValue('{"x":{"2":1,"b":1}}');
   assert.ok(
-    valuesEqual(a, b) && !valuesIdentical(a, b) && valuesIdentical(a, parseValue(stringifyOrdered(a))),
+    valuesEqual(a, b) &&
+      !valuesEqualWithKeyOrder(a, b) &&
+      valuesEqualWithKeyOrder(a, parseValue(stringifyOrdered(a))),
   );
 });

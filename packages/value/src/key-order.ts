@@ -104,16 +104,18 @@ export function toOrderedObject(entries: Iterable<readonly [key: string, value: 
  * Whether two values are equal and have the same key order at every depth, which is when their ordered texts match.
  * Order matters to a template that loops over a mapping, but `valuesEqual` ignores it.
  */
-export function valuesIdentical(a: Value, b: Value): boolean {
+export function valuesEqualWithKeyOrder(a: Value, b: Value): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);
   if (a === b) return true;
   if (Array.isArray(a)) {
     if (!Array.isArray(b) || a.length !== b.length) return false;
-    return a.every((item, index) => valuesIdentical(item, b[index] as Value));
+    return a.every((item, index) => valuesEqualWithKeyOrder(item, b[index] as Value));
   }
   if (Array.isArray(b)) return false;
   const left = orderedKeys(a);
   const right = orderedKeys(b);
   if (left.length !== right.length) return false;
-  return left.every((key, i) => key === right[i] && valuesIdentical(a[key] as Value, b[key] as Value));
+  return left.every(
+    (key, i) => key === right[i] && valuesEqualWithKeyOrder(a[key] as Value, b[key] as Value),
+  );
 }

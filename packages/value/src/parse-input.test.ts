@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeRespelling, describeValue } from './describe.ts';
+import { describeNormalizedScalar, describeValueShape } from './describe.ts';
 import { getNameWarning } from './invisible.ts';
 import { parseValue } from './parse.ts';
-import { asJson, asJsonOrText, asText, type InputFormat, parseUserInput } from './parse-input.ts';
+import { asJson, asJsonOrText, asText, type InputParser, parseUserInput } from './parse-input.ts';
 import { asYaml } from './yaml-read.ts';
 import { valueToYaml } from './yaml-write.ts';
 
-const listRespellings = (text: string, format: InputFormat) =>
+const listRespellings = (text: string, format: InputParser) =>
   parseUserInput(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
 
 test('keeps multiline text byte for byte, and strips the line ending from a single line', () => {
@@ -38,13 +38,13 @@ test('reports each respelled scalar with its line', () => {
   assert.deepEqual(listRespellings(valueToYaml([1e20, 1.5e-9, 1, -0, 5n, 'no']), asYaml), []);
   const [pin] = parseUserInput(yaml, asYaml).respellings;
   assert.ok(pin);
-  assert.match(describeRespelling(pin, false), /^0012_345 becomes 12345;/u);
-  assert.doesNotMatch(describeRespelling(pin, true), /\d/u);
+  assert.match(describeNormalizedScalar(pin, false), /^0012_345 becomes 12345;/u);
+  assert.doesNotMatch(describeNormalizedScalar(pin, true), /\d/u);
 });
 
 test('describes a value without revealing it', () => {
   const values = ['hunter2😀', 'a\n', 'a ', 'a\r\nb\r\n', { a: 1n, b: 2n, c: 3n }, [null], 5n];
-  assert.deepEqual(values.map(describeValue), [
+  assert.deepEqual(values.map(describeValueShape), [
     'text, 8 characters',
     'text, 2 characters, ends with a line break',
     'text, 2 characters, with a leading or trailing space',
@@ -56,7 +56,7 @@ test('describes a value without revealing it', () => {
 });
 
 test('points out invisible characters and trailing line breaks', () => {
-  assert.deepEqual(['pw\n\n', 'pw\u200b', 'pw\r', 'a\nb\r\n\r\n', 'a\tb\nc\n'].map(describeValue), [
+  assert.deepEqual(['pw\n\n', 'pw\u200b', 'pw\r', 'a\nb\r\n\r\n', 'a\tb\nc\n'].map(describeValueShape), [
     'text, 4 characters, ends with 2 line breaks',
     'text, 3 characters, contains an invisible character',
     'text, 3 characters, ends with a carriage return',

@@ -8,7 +8,7 @@ import type { Value, ValueLimits } from './value.ts';
  * A scalar that is stored differently from how it was written, such as `1.10` becoming `1.1`. Its fields may contain a
  * secret.
  */
-export type Respelling = {
+export type NormalizedScalar = {
   /** Starts at 1. */
   line: number;
   /** Starts at 1 and counts UTF-16 units. */
@@ -20,12 +20,12 @@ export type Respelling = {
 };
 
 /** A place where YAML may have mistaken part of a password for syntax. */
-export type YamlOmission = Pick<Respelling, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
+export type YamlOmission = Pick<NormalizedScalar, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
 
 /** The result of parsing user input. */
 export type ParsedInput = {
   value: Value;
-  respellings: readonly Respelling[];
+  respellings: readonly NormalizedScalar[];
   /** Set only for YAML. Omissions are normal in a plain value, so only those in a secret get a warning. */
   omissions?: readonly YamlOmission[];
   /** True if the input is only whitespace or YAML comments. */
@@ -33,7 +33,7 @@ export type ParsedInput = {
 };
 
 /** A parser for input. Formats are functions so that the browser bundle includes only those it uses. */
-export type InputFormat = (text: string, limits?: ValueLimits) => ParsedInput;
+export type InputParser = (text: string, limits?: ValueLimits) => ParsedInput;
 
 /**
  * Parses a value that a user supplied in an option, pipe, file, cell or form field.
@@ -41,14 +41,14 @@ export type InputFormat = (text: string, limits?: ValueLimits) => ParsedInput;
  */
 export function parseUserInput(
   input: string | Uint8Array,
-  format: InputFormat,
+  format: InputParser,
   limits?: ValueLimits,
 ): ParsedInput {
   return format(decodeInput(input, limits), limits);
 }
 
 /** Reads the input as a string, byte for byte. */
-export const asExactText: InputFormat = (text) => ({
+export const asExactText: InputParser = (text) => ({
   value: text,
   respellings: [],
   isEmpty: text.trim() === '',
@@ -58,14 +58,14 @@ export const asExactText: InputFormat = (text) => ({
  * Reads the input as a string. Multiline input is kept byte for byte, but a single line loses the line ending and byte
  * order mark that editors and `echo` add.
  */
-export const asText: InputFormat = (text) =>
+export const asText: InputParser = (text) =>
   asExactText(/\n./su.test(text) ? text : text.replace(/^\ufeff|\r?\n$/gu, ''));
 
 const STRING_NUMBER_OR_LINE_END = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|\r\n?|\n/gu;
 
-export const asJson: InputFormat = (text, limits) => {
+export const asJson: InputParser = (text, limits) => {
   const value = parseValue(text, limits);
-  const respellings: Respelling[] = [];
+  const respellings: NormalizedScalar[] = [];
   let line = 1;
   let lineStart = 0;
   for (const { 0: written, index } of text.matchAll(STRING_NUMBER_OR_LINE_END)) {
@@ -83,14 +83,14 @@ export const asJson: InputFormat = (text, limits) => {
 };
 
 /** Reads the input as JSON, or as a string if it is clearly not JSON. */
-export const asJsonOrText: InputFormat = (text, limits) =>
-  (isPlainText(text) ? asText : asJson)(text, limits);
+export const asJsonOrText: InputParser = (text, limits) =>
+  (isClearlyNotJson(text) ? asText : asJson)(text, limits);
 
 /**
  * Whether the input is clearly not meant as JSON. Input that starts like a JSON object, list or string counts as JSON
  * even if it is malformed.
  */
-export function isPlainText(text: string): boolean {
+export function isClearlyNotJson(text: string): boolean {
   if (/^\s*[{["]/u.test(text)) return false;
   try {
     parseValue(text);

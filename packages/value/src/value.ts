@@ -49,25 +49,25 @@ export function createEmptyObject(): ValueObject {
 }
 
 /** Returns the text if it is well formed; throws `lone_surrogate` otherwise. */
-export function checkText(text: string): string {
+export function requireWellFormedText(text: string): string {
   if (!text.isWellFormed()) throw new ValueError('lone_surrogate', 'a string with a lone surrogate');
   return text;
 }
 
 /** Returns the integer if it fits signed 64 bits; throws `number_range` otherwise. */
-export function checkInteger(integer: bigint): bigint {
+export function requireInt64(integer: bigint): bigint {
   if (!fitsInt64(integer)) throw new ValueError('number_range', 'an integer outside the signed 64-bit range');
   return integer;
 }
 
 /** Returns the float if it is finite; throws `number_range` otherwise. */
-export function checkFloat(float: number): number {
+export function requireFiniteFloat(float: number): number {
   if (!Number.isFinite(float)) throw new ValueError('number_range', 'a number that is not finite');
   return float;
 }
 
 /** Returns the keys of a plain object. Throws `not_a_value` for a class instance or an object with symbol keys. */
-export function checkKeys(object: object): string[] {
+export function requirePlainObjectKeys(object: object): string[] {
   const prototype: unknown = Object.getPrototypeOf(object);
   if (prototype !== null && prototype !== Object.prototype) {
     throw new ValueError('not_a_value', 'an object that is an instance of a class');
@@ -107,13 +107,13 @@ export function isValue(input: unknown, limits?: ValueLimits): input is Value {
 function check(input: unknown, depth: number, maxDepth: number): void {
   switch (typeof input) {
     case 'string':
-      checkText(input);
+      requireWellFormedText(input);
       return;
     case 'bigint':
-      checkInteger(input);
+      requireInt64(input);
       return;
     case 'number':
-      checkFloat(input);
+      requireFiniteFloat(input);
       return;
     case 'boolean':
       return;
@@ -132,8 +132,8 @@ function checkContainer(container: object, depth: number, maxDepth: number): voi
     for (const item of container) check(item, depth, maxDepth);
     return;
   }
-  for (const key of checkKeys(container)) {
-    checkText(key);
+  for (const key of requirePlainObjectKeys(container)) {
+    requireWellFormedText(key);
     check((container as Record<string, unknown>)[key], depth, maxDepth);
   }
 }

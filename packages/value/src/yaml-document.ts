@@ -87,7 +87,7 @@ export function isMergeKey(node: unknown): boolean {
 }
 
 /** Returns the contents of a quoted or block scalar. */
-export function getQuotedText(source: string, scalar: Scalar): string {
+export function getQuotedScalarContent(source: string, scalar: Scalar): string {
   const text = String(scalar.value);
   return endsInsideBlock(source, scalar) ? text.replace(/\n$/, '') : text;
 }

@@ -1,5 +1,5 @@
 import { isCollection, isMap, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
-import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './key-order.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesEqualWithKeyOrder } from './key-order.ts';
 import { isMarker } from './outline/markers.ts';
 import { isMapping, type Value, type ValueObject } from './value.ts';
 import { getNodeOffset, isMergeKey, parseYamlDocument } from './yaml-document.ts';
@@ -20,7 +20,7 @@ type Slot = { node: Node | null; from: number; indicator: ':' | '-'; indent: num
  */
 export function editOutlineYaml(text: string, after: ValueObject): string {
   const before = asOutlineYaml(text).value;
-  if (valuesIdentical(before, after)) return text;
+  if (valuesEqualWithKeyOrder(before, after)) return text;
   const root = parseYamlDocument(text, true).contents as Node | null;
   const edits = editCollection(text, root, before, after) ?? [
     {
@@ -50,7 +50,7 @@ function applyEdits(text: string, edits: readonly Edit[], from = 0, to = text.le
 }
 
 function editSlot(text: string, slot: Slot, before: Value, after: Value): Edit[] {
-  if (valuesIdentical(before, after)) return [];
+  if (valuesEqualWithKeyOrder(before, after)) return [];
   return editCollection(text, slot.node, before, after) ?? [replaceSlot(text, slot, after)];
 }
 
@@ -76,7 +76,7 @@ function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueOb
     keys.slice(inheritedKeys.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]),
   );
   const isUnchanged = (key: string, i: number) =>
-    orderedKeys(after)[i] === key && valuesIdentical(before[key] as Value, after[key] as Value);
+    orderedKeys(after)[i] === key && valuesEqualWithKeyOrder(before[key] as Value, after[key] as Value);
   if (retainedKeys.length <= inheritedKeys.length || !inheritedKeys.every(isUnchanged)) return undefined;
 
   const first = getNodeOffset((map.items[0] as Pair).key);
@@ -223,7 +223,7 @@ function editFlowCollection(
   before: Value,
   after: Value,
 ): Edit[] | undefined {
-  if (valuesIdentical(before, after)) return [];
+  if (valuesEqualWithKeyOrder(before, after)) return [];
   if (node === null || node.tag !== undefined) return undefined;
   if (
     isSeq(node) &&

@@ -1,6 +1,6 @@
 import { ValueError } from './errors.ts';
 import { toOrderedObject } from './key-order.ts';
-import { createMarker, isTag, REFERENCE_TAGS } from './outline/markers.ts';
+import { createMarker, isMarkerTag, REFERENCE_TAGS } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 
 /** Converts YAML tags to markers. */
@@ -13,7 +13,7 @@ export const BINARY_TAG = 'tag:yaml.org,2002:binary';
  */
 export function readTaggedScalar(tag: string, text: string | null): Value {
   if (tag === BINARY_TAG) return createMarker('!binary', (text ?? '').replaceAll(/\s/gu, ''));
-  if (!isTag(tag)) throw createUnknownTagError();
+  if (!isMarkerTag(tag)) throw createUnknownTagError();
   if (tag === '!remove') return createMarker(tag, text || null);
   return createMarker(tag, tag === '!generate' ? toOrderedObject([['type', text]]) : text);
 }
@@ -23,7 +23,7 @@ export function readTaggedScalar(tag: string, text: string | null): Value {
  * @throws ValueError
  */
 export function readTaggedCollection(tag: string, collection: Value): Value {
-  if (!isTag(tag)) throw createUnknownTagError();
+  if (!isMarkerTag(tag)) throw createUnknownTagError();
   if (tag === '!generate') return createMarker(tag, collection);
   if (tag === '!remove') throw new ValueError('syntax', '!remove takes no value');
   if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);

@@ -49,7 +49,7 @@ const FALSE_INDENT = /^[ -]*[\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000]/
  * Looks for indentation with no-break spaces and the like. Such YAML is often valid, but the indented field leaves its
  * mapping. These characters are fine inside quotes and block scalars.
  */
-export function findFalseIndent(text: string, document: Document.Parsed): YamlMistake | undefined {
+export function findSpecialSpaceIndent(text: string, document: Document.Parsed): YamlMistake | undefined {
   const offsets = Array.from(text.matchAll(FALSE_INDENT), (match) => match.index + match[0].length - 1);
   if (offsets.length === 0) return undefined;
   const quoted = new Uint8Array(text.length);

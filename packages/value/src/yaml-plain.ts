@@ -1,5 +1,5 @@
 import { ValueError } from './errors.ts';
-import { checkFloat, checkInteger } from './value.ts';
+import { requireFiniteFloat, requireInt64 } from './value.ts';
 
 /** Marks a plain (unquoted) scalar that YAML 1.1 and YAML 1.2 read differently. */
 export const AMBIGUOUS = Symbol('ambiguous');
@@ -35,9 +35,9 @@ export function resolvePlainScalar(
   if (NULL.test(text)) return null;
   if (TRUE.test(text)) return true;
   if (FALSE.test(text)) return false;
-  if (INTEGER.test(text)) return checkInteger(BigInt(text));
-  if (FLOAT.test(text)) return checkFloat(Number(text));
-  if (NOT_FINITE.test(text)) return checkFloat(Number.NaN);
+  if (INTEGER.test(text)) return requireInt64(BigInt(text));
+  if (FLOAT.test(text)) return requireFiniteFloat(Number(text));
+  if (NOT_FINITE.test(text)) return requireFiniteFloat(Number.NaN);
   return AMBIGUOUS_PATTERNS.some((pattern) => pattern.test(text)) ? AMBIGUOUS : text;
 }
 
@@ -74,8 +74,9 @@ export function resolveSaltPlainScalar(
   text: string,
 ): null | boolean | bigint | number | string | typeof MERGE_KEY | typeof DEFAULT_VALUE_KEY {
   if (SALT_BOOL.test(text)) return /^(?:y|t|on$)/i.test(text);
-  if (SALT_FLOAT.test(text)) return checkFloat(parseYamlFloat(text.replaceAll('_', '').toLowerCase()));
-  if (SALT_INT.test(text)) return checkInteger(parseYamlInteger(text));
+  if (SALT_FLOAT.test(text))
+    return requireFiniteFloat(parseYamlFloat(text.replaceAll('_', '').toLowerCase()));
+  if (SALT_INT.test(text)) return requireInt64(parseYamlInteger(text));
   if (text === '<<') return MERGE_KEY;
   if (SALT_NULL.test(text)) return null;
   return text === '=' ? DEFAULT_VALUE_KEY : text;

@@ -12,7 +12,7 @@ const POLL_MS = 40;
  * @param readState reads the state of the log's consumer
  * @returns undefined once the log has caught up, or else the time until which it is known to be complete
  */
-export async function findCompleteUntil(
+export async function waitForLogCatchUp(
   logPath: string,
   readState: () => Promise<ConsumerState>,
   timeoutMs: number,

@@ -9,7 +9,7 @@ import {
   logSettings,
   milliseconds,
   oneOf,
-  opsSettings,
+  opsServerSettings,
   optionalSecretSetting,
   optionalSetting,
   plainText,
@@ -151,7 +151,7 @@ export const auditSinkSettings = {
   auditStrictPolicy: auditPolicySettings.auditStrictPolicy,
   ...ingestSettings,
   ...busSettings('audit-sink'),
-  ...opsSettings(8084),
+  ...opsServerSettings(8084),
   ...logSettings,
 };
 

@@ -2,8 +2,8 @@ import {
   canSkipRoutineEvents,
   createEventMatcher,
   findNewestEvents,
+  getEventCluster,
   getEventNotes,
-  getEventOrigin,
   getEventOutcome,
   getEventPillarenv,
   getRevealDetails,
@@ -15,12 +15,12 @@ import {
   type StretchCache,
   summarizeEvent,
 } from '@colonnade/audit-log';
-import { type Bus, createRoute, type Route } from '@colonnade/bus';
+import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   auditCopyConsumer,
   auditFileConsumer,
   auditSearch,
-  auditSearchCopy,
+  auditSearchLogCopy,
   ColonnadeError,
   formatAuditPosition,
   LIMITS,
@@ -29,7 +29,7 @@ import {
   remainingMs,
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
-import { findCompleteUntil } from './catch-up.ts';
+import { waitForLogCatchUp } from './catch-up.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { listMissingFiles } from './file/missing-files.ts';
 
@@ -47,21 +47,21 @@ export function createStretchCache(): StretchCache {
   });
 }
 
-export function createSearchRoute(
+export function createSearchBusRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
   stretchCache: StretchCache,
   bus: Pick<Bus, 'readConsumerState'>,
-): Route {
+): BusRoute {
   const readState = () => bus.readConsumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
-  return createRoute(
-    logCopy ? auditSearchCopy : auditSearch,
+  return createBusRoute(
+    logCopy ? auditSearchLogCopy : auditSearch,
     async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
       if (logPath === '-' || logFormat !== 'json') {
         const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
         throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
       }
       const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
-      const completeUntil = withReach ? await findCompleteUntil(logPath, readState, waitMs) : undefined;
+      const completeUntil = withReach ? await waitForLogCatchUp(logPath, readState, waitMs) : undefined;
       const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
       const missingCount = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
       const page = await searchLog(
@@ -114,7 +114,7 @@ export async function searchLog(
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
-      ...(withCluster && getEventOrigin(event)),
+      ...(withCluster && getEventCluster(event)),
       ...(withRevealed && getRevealDetails(event)),
       ...(withNotes && { notes: getEventNotes(event) }),
       ...(withOutcome && getEventOutcome(event)),

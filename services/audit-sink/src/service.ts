@@ -1,8 +1,8 @@
 import path from 'node:path';
-import { createAuditTelemetry, openPolicySource } from '@colonnade/audit';
+import { createAuditTelemetry, openReloadingPolicy } from '@colonnade/audit';
 import {
   createPolicyFilter,
-  type EventFilter,
+  type EventLevelFilter,
   getLogFileNames,
   type StretchCache,
 } from '@colonnade/audit-log';
@@ -10,9 +10,9 @@ import { createReloadingWebhookClient, readKubeconfig } from '@colonnade/audit-w
 import { type Bus, connectService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import {
-  createHealth,
   createMetrics,
   createOpsServer,
+  createReadinessTracker,
   type Logger,
   type RunningService,
 } from '@colonnade/service-kit';
@@ -24,8 +24,8 @@ import {
 import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
-import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
-import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
+import { createVitalsReader, withReadinessVitals } from '@colonnade/service-kit/vitals';
+import { checkCaFile, checkKeyPair, monitorFileValidity } from '@colonnade/service-kit/watch-files';
 import { type AlertQueue, createAlertQueue, withAlerts } from './alerts.ts';
 import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
@@ -34,9 +34,9 @@ import { createBacklogMonitor } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { withMissingFiles } from './file/missing-files.ts';
 import { readRetentionShortfall } from './file/retention-shortfall.ts';
-import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
+import { hashToken, type IngestServer, startIngestServer } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
-import { createSearchRoute, createStretchCache } from './search.ts';
+import { createSearchBusRoute, createStretchCache } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
 export type AuditSink = RunningService & { url: string; ingestUrl: string | undefined };
@@ -63,13 +63,13 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const telemetry = withAlerts(createTelemetry(logger, metrics), alerts);
   const dateGuard = resources.use(await startLogDateGuard(config.logPath, logger));
   const stretchCache = createStretchCache();
-  const routes = [createSearchRoute(config, stretchCache, bus)];
-  const health = createHealth();
+  const routes = [createSearchBusRoute(config, stretchCache, bus)];
+  const health = createReadinessTracker();
   const readHostVitals = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
   });
-  const readVitals = withReadiness(health, async () => ({
+  const readVitals = withReadinessVitals(health, async () => ({
     ...dateGuard?.vitals(),
     ...(await withMissingFiles(config.logPath, await readHostVitals())),
     webhook_records: await telemetry.countWebhookRecords(),
@@ -94,11 +94,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
 
   const auditTelemetry = createAuditTelemetry(logger, metrics);
-  const openPolicyFilter = (policyFile: string | undefined): EventFilter | undefined => {
+  const openPolicyFilter = (policyFile: string | undefined): EventLevelFilter | undefined => {
     if (policyFile === undefined) return undefined;
     return createPolicyFilter(
       resources.use(
-        openPolicySource({
+        openReloadingPolicy({
           file: policyFile,
           strict: config.auditStrictPolicy,
           telemetry: auditTelemetry,
@@ -133,7 +133,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const ingest = await startIngestIfConfigured(config, bus, telemetry);
   if (ingest !== undefined) resources.use(ingest);
   resources.use(
-    watchFiles(metrics, [
+    monitorFileValidity(metrics, [
       [config.webhookConfigFile, readKubeconfig],
       [ingest && config.ingestCertFile, (cert) => checkKeyPair(cert, config.ingestKeyFile)],
       [ingest && config.ingestClientCaFile, checkCaFile],
@@ -168,7 +168,7 @@ async function startLogDateGuard(logPath: string, logger: Logger): Promise<Runni
 function createLogBackend(
   config: AuditSinkConfig,
   deps: Parameters<typeof createFileBackend>[1],
-  filter: EventFilter | undefined,
+  filter: EventLevelFilter | undefined,
   stretchCache: StretchCache,
 ): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
@@ -196,7 +196,7 @@ function createWebhookIfConfigured(
   config: AuditSinkConfig,
   bus: Bus,
   telemetry: Telemetry,
-  filter: EventFilter | undefined,
+  filter: EventLevelFilter | undefined,
 ): WebhookBackend | undefined {
   if (config.webhookConfigFile === undefined) return undefined;
   const client = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigInvalid);
@@ -228,7 +228,7 @@ async function startIngestIfConfigured(
   const { ingestPort, ingestCertFile, ingestKeyFile, ingestClientCaFile, ingestToken } = config;
   if (ingestPort === undefined || ingestCertFile === undefined || ingestKeyFile === undefined)
     return undefined;
-  return startIngest(
+  return startIngestServer(
     {
       host: config.ingestHost,
       port: ingestPort,

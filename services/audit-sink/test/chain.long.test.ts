@@ -4,11 +4,11 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
-  computeNextHead,
+  computeNextChainHead,
   findEvents,
   formatHeader,
   formatRecord,
-  type LogVerification,
+  type LogVerificationResult,
   parseHeader,
   parseRecord,
   verifyLog,
@@ -38,7 +38,9 @@ describe('the hash chain', () => {
   after(() => sink[Symbol.asyncDispose]());
 
   /** Tampers with a copy of the log and verifies the copy. */
-  const tamper = async (change: (log: string[], journal: string[]) => void): Promise<LogVerification> => {
+  const tamper = async (
+    change: (log: string[], journal: string[]) => void,
+  ): Promise<LogVerificationResult> => {
     const dir = path.join(sink.dir, `tampered-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const log = path.join(dir, 'audit.log');
@@ -361,7 +363,7 @@ function rebuildJournal(log: readonly string[], journal: string[], mapSeq = (seq
     const record = parseRecord(journal[i + 1] ?? '');
     assert.ok(record !== undefined);
     const seq = mapSeq(record.seq);
-    head = computeNextHead(head, { ...record, seq }, Buffer.from(line));
+    head = computeNextChainHead(head, { ...record, seq }, Buffer.from(line));
     end += Buffer.byteLength(line) + 1;
     journal[i + 1] = formatRecord({ ...record, seq, head, end }).trimEnd();
   }

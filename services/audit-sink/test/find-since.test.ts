@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { type AuditLogQuery, createEventMatcher, findEvents, type SkippedLines } from '@colonnade/audit-log';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
-import { cacheLatestTimes } from '../src/file/prune.ts';
+import { cacheLatestTimesPerFile } from '../src/file/prune.ts';
 import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './searchable-log.ts';
 
 const buildReads = (count: number) => Array<EventKind>(count).fill('read');
@@ -23,7 +23,7 @@ async function edit(file: string, change: (text: string) => string): Promise<voi
 }
 
 function cacheTimes(log: SearchableLog): Promise<void> {
-  return cacheLatestTimes(log.names, new AbortController().signal);
+  return cacheLatestTimesPerFile(log.names, new AbortController().signal);
 }
 
 const anyEventKind = fc.constantFrom<EventKind>(

@@ -19,7 +19,7 @@ import { type Kube, startKube } from '@colonnade/test-support/kube';
 import { createKubectlShell } from '@colonnade/test-support/kubectl';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyCanonical, type ValueObject } from '@colonnade/value';
-import { normalizeValue, parseLoosely } from '../src/ingest/parse-list.ts';
+import { normalizeValue, parseJsonLoosely } from '../src/ingest/parse-list.ts';
 
 /** Covers every level, and the stages of long-running requests. */
 const POLICY = `
@@ -329,7 +329,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
  * same way.
  */
 function parseLine(line: string): ValueObject {
-  return normalizeValue(parseLoosely(line), 500) as ValueObject;
+  return normalizeValue(parseJsonLoosely(line), 500) as ValueObject;
 }
 
 /** Serializes an event without the annotations that audit-sink adds, and without the parts that it may mask. */

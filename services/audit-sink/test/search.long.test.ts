@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import {
   findNewestEvents,
   isRoutineEvent,
-  listReadableLogParts,
+  listReadableLogSegments,
   type ParsedEvent,
   type StretchCache,
 } from '@colonnade/audit-log';
@@ -80,7 +80,7 @@ async function compress(log: SearchableLog): Promise<void> {
 }
 
 async function pickPlainFile(log: SearchableLog, share: number): Promise<string> {
-  const files = (await listReadableLogParts(log.file)).filter((part) => !part.log.endsWith('.gz'));
+  const files = (await listReadableLogSegments(log.file)).filter((part) => !part.log.endsWith('.gz'));
   return files[Math.floor(share * files.length)]?.log ?? log.file;
 }
 

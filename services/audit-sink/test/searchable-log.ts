@@ -1,7 +1,7 @@
 import path from 'node:path';
-import { type EventFilter, getLogFileNames, type StretchCache } from '@colonnade/audit-log';
+import { type EventLevelFilter, getLogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
-import { AUDIT_DRY_RUN } from '@colonnade/contracts';
+import { DRY_RUN_ANNOTATION } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import { planBatch } from '../src/file/plan.ts';
 import { recoverLog } from '../src/file/recover.ts';
@@ -18,7 +18,7 @@ export const EVENT_KINDS = {
   refused: { responseStatus: { code: 403 } },
   failed: { responseStatus: { code: 503 } },
   begun: { verb: 'update', stage: 'RequestReceived' },
-  dryRun: { verb: 'update', annotations: { [AUDIT_DRY_RUN]: 'true' } },
+  dryRun: { verb: 'update', annotations: { [DRY_RUN_ANNOTATION]: 'true' } },
   revealOverBus: { ...REVEAL, requestURI: 'bus' },
   imported: { stageTimestamp: '2020-01-01T00:00:00.000Z' },
   fromFastClock: { stageTimestamp: seqToTimestamp(400) },
@@ -83,7 +83,7 @@ export async function openSearchableLog() {
     stretchCache,
     lastSeq: () => writer.getPoint().seq,
     /** Writes one batch. A nested array becomes a single message. */
-    async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventFilter) {
+    async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventLevelFilter) {
       const point = writer.getPoint();
       const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind));
       await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);

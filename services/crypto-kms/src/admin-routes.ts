@@ -1,21 +1,21 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
-  kmsDeleteReader,
-  kmsHasBootstrap,
-  kmsIssueMaster,
-  kmsPutReader,
+  kmsDeleteGrantKey,
+  kmsHasBootstrapToken,
+  kmsIssueMasterToken,
+  kmsRegisterGrantKey,
   kmsRevokeIdentity,
   type SignInSettings,
 } from '@colonnade/contracts';
-import { checkNewToken } from '@colonnade/identity';
+import { checkTokenNameAndLifetime } from '@colonnade/identity';
 import type { TokenRegistry } from './api-tokens.ts';
 import { runAuditedChange } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
-import type { MasterTokens } from './master-tokens.ts';
-import type { SignIns } from './sign-ins.ts';
-import type { Revocations } from './spent-tokens.ts';
-import type { HostKeys } from './workloads/host-keys.ts';
+import type { MasterTokenService } from './master-tokens.ts';
+import type { SignInRegistry } from './sign-ins.ts';
+import type { RevocationStore } from './spent-tokens.ts';
+import type { HostKeyRegistry } from './workloads/host-keys.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
 const MAX_LIFETIME_S = 366 * 86_400 + 60;
@@ -23,23 +23,27 @@ const MAX_LIFETIME_S = 366 * 86_400 + 60;
 /** How far ahead pillar-api's clock may be when it gives a token the maximum lifetime. */
 const SKEW_S = 60;
 
-export function identityRoutes(
-  tokens: MasterTokens,
-  revocations: Revocations,
-  hostKeys: Pick<HostKeys, 'has'>,
+export function identityIssueAndRevokeRoutes(
+  tokens: MasterTokenService,
+  revocations: RevocationStore,
+  hostKeys: Pick<HostKeyRegistry, 'has'>,
   guard: GrantGuard,
   nowS: () => number,
-): Route[] {
+): BusRoute[] {
   return [
-    createRoute(kmsIssueMaster, (message, call) => {
+    createBusRoute(kmsIssueMasterToken, (message, call) => {
       const { master, lifetime_s } = message;
       const objectRef = { resource: 'masters', name: master, subresource: 'token' };
-      return guard({ endpoint: kmsIssueMaster, message, call, objectRef }, runAuditedChange, async () => {
-        const { token, jti, expiresAtMs } = await tokens.issue(master, lifetime_s);
-        return { token, jti, expires_at_ms: expiresAtMs };
-      });
+      return guard(
+        { endpoint: kmsIssueMasterToken, message, call, objectRef },
+        runAuditedChange,
+        async () => {
+          const { token, jti, expiresAtMs } = await tokens.issue(master, lifetime_s);
+          return { token, jti, expires_at_ms: expiresAtMs };
+        },
+      );
     }),
-    createRoute(kmsRevokeIdentity, (message, call) => {
+    createBusRoute(kmsRevokeIdentity, (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
       return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, runAuditedChange, async () => {
         if (message.unless_enrolled && (await hostKeys.has(message.jti)))
@@ -53,31 +57,35 @@ export function identityRoutes(
 
 export function apiTokenRoutes(
   tokenRegistry: TokenRegistry,
-  signIns: SignIns,
+  signIns: SignInRegistry,
   settings: SignInSettings | undefined,
   guard: GrantGuard,
-): Route[] {
+): BusRoute[] {
   return [
-    createRoute(kmsHasBootstrap, async ({ token_id }) => ({
+    createBusRoute(kmsHasBootstrapToken, async ({ token_id }) => ({
       registered: (await tokenRegistry.find(token_id))?.origin === 'bootstrap',
     })),
-    createRoute(kmsPutReader, (message, call) => {
+    createBusRoute(kmsRegisterGrantKey, (message, call) => {
       const { grant: _, ...token } = message;
       const objectRef = { resource: 'readers', name: token.token_id };
-      return guard({ endpoint: kmsPutReader, message, call, objectRef }, runAuditedChange, async () => {
-        const { sub, expires_at_ms: expiresAtMs } = token;
-        checkNewToken(
-          settings,
-          sub,
-          expiresAtMs === null ? undefined : (expiresAtMs - Date.now()) / 1000 - SKEW_S,
-        );
-        await tokenRegistry.put({ ...token, origin: 'api' });
-        return {};
-      });
+      return guard(
+        { endpoint: kmsRegisterGrantKey, message, call, objectRef },
+        runAuditedChange,
+        async () => {
+          const { sub, expires_at_ms: expiresAtMs } = token;
+          checkTokenNameAndLifetime(
+            settings,
+            sub,
+            expiresAtMs === null ? undefined : (expiresAtMs - Date.now()) / 1000 - SKEW_S,
+          );
+          await tokenRegistry.put({ ...token, origin: 'api' });
+          return {};
+        },
+      );
     }),
-    createRoute(kmsDeleteReader, (message, call) => {
+    createBusRoute(kmsDeleteGrantKey, (message, call) => {
       const objectRef = { resource: 'readers', name: message.token_id };
-      return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, runAuditedChange, async () => ({
+      return guard({ endpoint: kmsDeleteGrantKey, message, call, objectRef }, runAuditedChange, async () => ({
         deleted: (await tokenRegistry.remove(message.token_id)) || (await signIns.end(message.token_id)),
       }));
     }),

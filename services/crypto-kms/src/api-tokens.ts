@@ -5,13 +5,13 @@ import {
   BOOTSTRAP_SUB,
   ColonnadeError,
   deriveGrantKey,
+  GRANT_KEY_RIGHTS,
   int,
   LIMITS,
   parseApiTokenId,
-  READER_RIGHTS,
   zRoleScope,
 } from '@colonnade/contracts';
-import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
+import { type KmsStateStore, removeExpiredEntries } from '@colonnade/keyring';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
 
@@ -22,7 +22,7 @@ const zRegisteredToken = z.strictObject({
   format: z.literal('colonnade-reader/1'),
   token_id: zTokenId,
   sub: z.string().min(1).max(128),
-  rights: z.array(z.enum(READER_RIGHTS)).min(1),
+  rights: z.array(z.enum(GRANT_KEY_RIGHTS)).min(1),
   /** The scopes in which the token may reveal secrets. If absent, it may reveal anywhere. */
   reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
@@ -58,7 +58,7 @@ export type TokenRegistry = {
 };
 
 /** @throws ColonnadeError `misconfigured` if a registry file is corrupt; nothing is modified */
-export async function openTokenRegistry(state: KmsState): Promise<TokenRegistry> {
+export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegistry> {
   const dir = 'readers';
   state.open(dir);
   const getFilePath = (tokenId: string) => path.join(dir, `${tokenId}.json`);

@@ -1,17 +1,17 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import { type AuditOutcome, type Auditor, type AuditSpan, buildPillarRef } from '@colonnade/audit';
+import { type AuditOutcome, type Auditor, type AuditSpan, buildPillarObjectRef } from '@colonnade/audit';
 import {
-  AUDIT_ON_BEHALF_OF,
   type BusUser,
   type CallContext,
   type ColonnadeError,
+  type DecryptContext,
   type Endpoint,
   type ErrorCode,
   type ObjectRef,
-  type OpenContext,
+  ON_BEHALF_OF_ANNOTATION,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { RecordQueue } from './record-queue.ts';
+import type { AuditRecordQueue } from './record-queue.ts';
 
 /**
  * One request to this service. The NATS subject identifies the calling service, and `user` is the user that it acts
@@ -40,7 +40,7 @@ export type AuditTrail = {
 
 export const ANONYMOUS_USER = { username: 'system:anonymous', groups: ['system:unauthenticated'] } as const;
 
-export function createAuditTrail(auditor: Auditor, queue: RecordQueue): AuditTrail {
+export function createAuditTrail(auditor: Auditor, queue: AuditRecordQueue): AuditTrail {
   return {
     begin: ({ verb, call, endpoint, user, caller, objectRef }) =>
       auditor.begin({
@@ -53,7 +53,7 @@ export function createAuditTrail(auditor: Auditor, queue: RecordQueue): AuditTra
         ...(objectRef === undefined ? {} : { objectRef }),
         ...(call.user === undefined || call.user === user.username
           ? {}
-          : { annotations: { [AUDIT_ON_BEHALF_OF]: call.user } }),
+          : { annotations: { [ON_BEHALF_OF_ANNOTATION]: call.user } }),
       }),
     completeLater(span, outcome, call) {
       const store = async () => {
@@ -121,8 +121,8 @@ export function toFailureOutcome(
 }
 
 /** Identifies a pillar in an audit record by its target and name, which aren't secret. */
-export function contextToPillarRef(context: OpenContext): ObjectRef {
-  return buildPillarRef({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
+export function contextToPillarRef(context: DecryptContext): ObjectRef {
+  return buildPillarObjectRef({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
 }
 
 /** The HTTP status that audit records give each error code. Any other code is recorded as 500. */

@@ -1,12 +1,12 @@
-import { type Auditor, beginMergeRecord } from '@colonnade/audit';
-import { createRoute, type Route } from '@colonnade/bus';
+import { type Auditor, beginMergeAuditSpan } from '@colonnade/audit';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
   type Endpoint,
-  kmsBundle,
-  kmsRelease,
-  masterSubject,
+  kmsBundleSecrets,
+  kmsReleaseBundleKeys,
+  masterTokenSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
 import { openValue } from '@colonnade/keyring';
@@ -15,23 +15,23 @@ import type { z } from 'zod';
 import { ANONYMOUS_USER, toFailureOutcome } from './audit-trail.ts';
 import { checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
 import { deriveBundleKey, sealBundle } from './bundles.ts';
-import { buildAad, checkMergeScope } from './context.ts';
-import { checkRate, type MergerOpenDeps } from './open-routes.ts';
+import { assertScopeAllowedForMinion, buildAad } from './context.ts';
+import { enforceMasterRateLimit, type MergerDecryptDeps } from './open-routes.ts';
 
-type Deps = MergerOpenDeps & { auditor: Auditor };
-type ReleaseRequest = z.output<typeof kmsRelease.request>;
+type Deps = MergerDecryptDeps & { auditor: Auditor };
+type ReleaseRequest = z.output<typeof kmsReleaseBundleKeys.request>;
 type Merge = ReleaseRequest['merges'][number];
 
 /** Routes for pillar-merger, which fetches a bundle once and then asks for its key on every merge. */
-export function bundleRoutes(deps: Deps): Route[] {
+export function bundleRoutes(deps: Deps): BusRoute[] {
   return [
-    createRoute(kmsBundle, (request, call) => createBundle(request, deps, call)),
-    createRoute(kmsRelease, (request, call) => releaseKeys(request, deps, call)),
+    createBusRoute(kmsBundleSecrets, (request, call) => createBundle(request, deps, call)),
+    createBusRoute(kmsReleaseBundleKeys, (request, call) => releaseKeys(request, deps, call)),
   ];
 }
 
 async function createBundle(
-  { token, master, minion_id, items }: z.output<typeof kmsBundle.request>,
+  { token, master, minion_id, items }: z.output<typeof kmsBundleSecrets.request>,
   deps: Deps,
   call: CallContext,
 ) {
@@ -39,9 +39,9 @@ async function createBundle(
     await deps.tokens.verify(token, master);
     checkBatchBytes(items);
     // Use a separate rate limit for bundles, or the first merge would be counted twice.
-    checkRate(deps.rateLimiter, `bundles of ${master}`, items.length);
+    enforceMasterRateLimit(deps.rateLimiter, `bundles of ${master}`, items.length);
     const decrypted = await processEachItem(items, call, ({ context, enc }) => {
-      checkMergeScope(context, master, minion_id);
+      assertScopeAllowedForMinion(context, master, minion_id);
       return openValue(deps.keys, buildAad(context), enc);
     });
     deps.telemetry.itemsProcessed('bundle.merger', decrypted);
@@ -51,7 +51,7 @@ async function createBundle(
     });
     return sealBundle(deps.keys, items, values);
   } catch (error) {
-    throw await recordRefusal(error, { endpoint: kmsBundle, call, master, minion_id }, deps);
+    throw await recordRefusal(error, { endpoint: kmsBundleSecrets, call, master, minion_id }, deps);
   }
 }
 
@@ -59,7 +59,7 @@ async function releaseKeys(
   request: ReleaseRequest,
   deps: Deps,
   call: CallContext,
-): Promise<z.output<typeof kmsRelease.response>> {
+): Promise<z.output<typeof kmsReleaseBundleKeys.response>> {
   const verified = await Promise.allSettled(
     request.askers.map(({ token, master }) => deps.tokens.verify(token, master)),
   );
@@ -74,20 +74,20 @@ async function releaseKeys(
       if (check.status === 'rejected') throw check.reason;
       for (const position of merge.bundles) {
         const label = requireItem(request.bundles, position);
-        checkMergeScope(label, master, minion_id);
+        assertScopeAllowedForMinion(label, master, minion_id);
         derivedKeys[position] ??= deriveBundleKey(deps.keys, label).toString('base64');
         secrets += label.secrets;
       }
-      checkRate(deps.rateLimiter, master, secrets);
+      enforceMasterRateLimit(deps.rateLimiter, master, secrets);
     } catch (error) {
       const { code, message } = await recordRefusal(
         error,
-        { endpoint: kmsRelease, call, master, minion_id },
+        { endpoint: kmsReleaseBundleKeys, call, master, minion_id },
         deps,
       );
       return { ok: false, error: { code, message } };
     }
-    await beginMergeRecord(deps.auditor, { master, minionId: minion_id, pillarenv }).store({
+    await beginMergeAuditSpan(deps.auditor, { master, minionId: minion_id, pillarenv }).store({
       clock,
       secrets,
     });
@@ -128,7 +128,7 @@ async function recordRefusal(
   const user =
     error.code === 'unauthorized'
       ? ANONYMOUS_USER
-      : { username: masterSubject(master), groups: ['colonnade:masters'] };
+      : { username: masterTokenSubject(master), groups: ['colonnade:masters'] };
   const objectRef = { resource: 'minions', namespace: master, name: minion_id };
   await trail
     .begin({ verb: 'open', endpoint, call, user, caller: 'pillar-merger', objectRef })

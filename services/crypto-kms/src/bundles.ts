@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, randomUUID } from 'node:crypto';
-import { type BundleLabel, ColonnadeError, type OpenContext } from '@colonnade/contracts';
+import { ColonnadeError, type DecryptContext, type SecretBundleLabel } from '@colonnade/contracts';
 import { encrypt, type KekProvider, NONCE_BYTES } from '@colonnade/keyring';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 
@@ -10,7 +10,7 @@ import { toCanonicalBytes, type Value } from '@colonnade/value';
  */
 export function deriveBundleKey(
   keys: KekProvider,
-  { tgt_type, tgt_id, pillarenv, kid, secrets, id }: BundleLabel,
+  { tgt_type, tgt_id, pillarenv, kid, secrets, id }: SecretBundleLabel,
 ): Buffer {
   const kek = keys.find(kid);
   if (kek === undefined) throw new ColonnadeError('kid_unknown', "the bundle's key version is not in use");
@@ -25,9 +25,9 @@ export function deriveBundleKey(
  */
 export function sealBundle(
   keys: KekProvider,
-  items: readonly { context: OpenContext; enc: Value }[],
+  items: readonly { context: DecryptContext; enc: Value }[],
   values: Value[],
-): { label: BundleLabel; sealed_b64: string } {
+): { label: SecretBundleLabel; sealed_b64: string } {
   const scopes = items.map(({ context: { tgt_type, tgt_id, pillarenv }, enc }) => ({
     tgt_type,
     tgt_id,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JWKS_CLIENT_CACHE_S, JWKS_MAX_AGE_MS, WORKLOAD_SKEW_S } from '@colonnade/contracts';
-import { getKeyPollMs, isPrepublishedLongEnough, MIN_PREPUBLISH_S, readKmsConfig } from './config.ts';
+import { getKeyPollMs, isPrepublishDelayLongEnough, MIN_PREPUBLISH_S, readKmsConfig } from './config.ts';
 
 test('treats an empty variable as unset, and never prints the KEK', () => {
   const env = { KMS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x', PILLARS_KEK_B64: '', PILLARS_KID: '' };
@@ -24,8 +24,8 @@ test('a new key reaches every cache of published keys before it signs, even thro
     const config = read(seconds);
     const maxCacheMs = getKeyPollMs(config) + JWKS_MAX_AGE_MS + JWKS_CLIENT_CACHE_S * 1000;
     assert.ok(maxCacheMs + WORKLOAD_SKEW_S * 1000 <= config.keyPrepublishS * 1000, `${maxCacheMs} ms`);
-    assert.ok(isPrepublishedLongEnough(config), String(seconds));
+    assert.ok(isPrepublishDelayLongEnough(config), String(seconds));
   }
   for (const seconds of [0, 1, 54, MIN_PREPUBLISH_S - 1])
-    assert.ok(!isPrepublishedLongEnough(read(seconds)), String(seconds));
+    assert.ok(!isPrepublishDelayLongEnough(read(seconds)), String(seconds));
 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ColonnadeError, type OpenContext } from '@colonnade/contracts';
-import { buildAad, checkMergeScope, checkOpenContext, checkSealContext } from './context.ts';
+import { ColonnadeError, type DecryptContext } from '@colonnade/contracts';
+import { assertScopeAllowedForMinion, buildAad, checkOpenContext, checkSealContext } from './context.ts';
 
-type Row = [tgt_type: OpenContext['tgt_type'], tgt_id: string, pillarenv: string, name?: string];
-const toContext = ([tgt_type, tgt_id, pillarenv, name = 'db']: Row): OpenContext => ({
+type Row = [tgt_type: DecryptContext['tgt_type'], tgt_id: string, pillarenv: string, name?: string];
+const toContext = ([tgt_type, tgt_id, pillarenv, name = 'db']: Row): DecryptContext => ({
   tgt_type,
   tgt_id,
   pillarenv,
@@ -66,7 +66,7 @@ describe('which contexts may be encrypted, decrypted for the API, and decrypted 
         open ? 'ok' : 'bad_request',
       );
       assert.equal(
-        getErrorCode(() => checkMergeScope(context, 'm1', 'web1')),
+        getErrorCode(() => assertScopeAllowedForMinion(context, 'm1', 'web1')),
         merge ? 'ok' : 'kms_refused',
       );
     });
@@ -93,8 +93,8 @@ test("no scope that a merge may decrypt has another minion's AAD", () => {
     for (const tgt_id of pieces)
       for (const pillarenv of pieces)
         for (const name of pieces) {
-          const context: OpenContext = { tgt_type, tgt_id, pillarenv, name };
-          if (getErrorCode(() => checkMergeScope(context, 'm1', 'web1')) !== 'ok') continue;
+          const context: DecryptContext = { tgt_type, tgt_id, pillarenv, name };
+          if (getErrorCode(() => assertScopeAllowedForMinion(context, 'm1', 'web1')) !== 'ok') continue;
           allowed += 1;
           assert.ok(!buildAad(context).startsWith(foreign), buildAad(context));
         }

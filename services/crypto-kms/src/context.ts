@@ -1,8 +1,8 @@
 import {
   ColonnadeError,
   collectionEnv,
+  type DecryptContext,
   minionEnv,
-  type OpenContext,
   parseEnv,
   pillarAad,
   ROOT_TGT_ID,
@@ -20,7 +20,7 @@ import {
 } from '@colonnade/contracts';
 
 /** Builds the AAD for a context's data, in Salt.Box's format. The context must have passed one of the checks below. */
-export function buildAad(context: OpenContext): string {
+export function buildAad(context: DecryptContext): string {
   return pillarAad({
     tgtType: context.tgt_type,
     tgtId: context.tgt_id,
@@ -34,7 +34,7 @@ export function buildAad(context: OpenContext): string {
  * rules, so that no two targets share an AAD.
  * @throws ColonnadeError `bad_request`
  */
-export function checkSealContext(context: OpenContext): void {
+export function checkSealContext(context: DecryptContext): void {
   const name = zPillarName.safeParse(context.name);
   if (!name.success)
     throw badRequestError(name.error.issues[0]?.message ?? 'pillar name is not allowed', 'context.name');
@@ -51,7 +51,7 @@ export function checkSealContext(context: OpenContext): void {
  * their pillarenv must still be of the kind that matches their tgt_type.
  * @throws ColonnadeError `bad_request`
  */
-export function checkOpenContext(context: OpenContext): void {
+export function checkOpenContext(context: DecryptContext): void {
   if (inferTargetType(context.pillarenv) !== context.tgt_type) {
     throw badRequestError(`pillarenv is not valid for tgt_type ${context.tgt_type}`, 'context.pillarenv');
   }
@@ -63,7 +63,11 @@ export function checkOpenContext(context: OpenContext): void {
  * task in tgt_id, and task template defaults are never part of a merge.
  * @throws ColonnadeError `kms_refused`
  */
-export function checkMergeScope(context: Omit<OpenContext, 'name'>, master: string, minionId: string): void {
+export function assertScopeAllowedForMinion(
+  context: Omit<DecryptContext, 'name'>,
+  master: string,
+  minionId: string,
+): void {
   // The parts of an AAD are joined with ":", so a tgt_id that contains a colon could smuggle in another minion's scope.
   if (context.tgt_id.includes(':'))
     throw new ColonnadeError('kms_refused', 'tgt_id contains ":"', { field: 'context' });
@@ -80,7 +84,7 @@ export function checkMergeScope(context: Omit<OpenContext, 'name'>, master: stri
   }
 }
 
-function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
+function isCanonical({ tgt_type, tgt_id, pillarenv }: DecryptContext): boolean {
   const env = parseEnv(pillarenv);
   switch (tgt_type) {
     case 'root':

@@ -8,14 +8,14 @@ import { deriveGrantKey, GRANT_AUDIENCE, type GrantAction } from '@colonnade/con
 import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import { openTokenRegistry, type RegisteredToken, type TokenRegistry } from './api-tokens.ts';
-import { createGrants, type Grants, type RevealTarget } from './grants.ts';
-import { openUsedGrants } from './spent-tokens.ts';
+import { createGrantVerifier, type GrantVerifier, type RevealTarget } from './grants.ts';
+import { openFolderUsedGrantTracker } from './spent-tokens.ts';
 
 const RESOURCE = 'minion:web1:minion_id:web1;master:m1:db';
 
 let dir: string;
 let tokenRegistry: TokenRegistry;
-let grants: Grants;
+let grants: GrantVerifier;
 let now = 1_800_000_000;
 
 type Token = { id: string; key: Buffer; sub: string };
@@ -26,7 +26,7 @@ let temp: Token;
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-grants-'));
   tokenRegistry = await openTokenRegistry(createFolderState(path.join(dir, 'state')));
-  grants = createGrants(tokenRegistry, openUsedGrants(path.join(dir, 'state')), () => now);
+  grants = createGrantVerifier(tokenRegistry, openFolderUsedGrantTracker(path.join(dir, 'state')), () => now);
   alice = await addToken('alice', ['reveal']);
   admin = await addToken('root', ['admin']);
   temp = await addToken('temp', ['reveal'], (now + 100) * 1000);
@@ -90,9 +90,9 @@ test('a grant can be used only once', async () => {
 });
 
 test('only one of many concurrent uses across two replicas succeeds', async () => {
-  const other = createGrants(
+  const other = createGrantVerifier(
     await openTokenRegistry(createFolderState(path.join(dir, 'state'))),
-    openUsedGrants(path.join(dir, 'state')),
+    openFolderUsedGrantTracker(path.join(dir, 'state')),
     () => now,
   );
   for (let round = 0; round < 10; round += 1) {
@@ -208,7 +208,7 @@ test('forgets used grants once they have expired', async () => {
   const before = await readdir(usedGrantsDir);
   assert.ok(before.length > 10);
   for (const name of before) await utimes(path.join(usedGrantsDir, name), 0, 0);
-  const fresh = openUsedGrants(path.join(dir, 'state'));
+  const fresh = openFolderUsedGrantTracker(path.join(dir, 'state'));
   assert.equal(await fresh.use('k', 'j'), true);
   assert.equal((await readdir(usedGrantsDir)).length, 1);
   assert.equal(await fresh.use('k', 'j'), false);

@@ -3,14 +3,14 @@ import type { AuditSpan } from '@colonnade/audit';
 import {
   type CallContext,
   ColonnadeError,
-  computeGrantResource,
+  computeGrantRequestDigest,
   GRANT_AUDIENCE,
+  type GRANT_KEY_RIGHTS,
   GRANT_LIFETIME_S,
   type GrantAction,
   type GrantedEndpoint,
-  kmsDeleteReader,
+  kmsDeleteGrantKey,
   type ObjectRef,
-  type READER_RIGHTS,
   type RequestWithoutGrant,
   type RoleScope,
   type TgtType,
@@ -21,7 +21,7 @@ import { errors, jwtVerify } from 'jose';
 import type { z } from 'zod';
 import type { RegisteredToken } from './api-tokens.ts';
 import { ANONYMOUS_USER, type AuditTrail } from './audit-trail.ts';
-import type { UsedGrants } from './spent-tokens.ts';
+import type { UsedGrantTracker } from './spent-tokens.ts';
 
 /** The parts of an API token or sign-in that are needed to check its grants. */
 export type GrantHolder = Omit<RegisteredToken, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
@@ -37,7 +37,7 @@ type GrantUse = {
   refusal?: ColonnadeError;
 };
 
-export type Grants = {
+export type GrantVerifier = {
   /**
    * Checks that a grant is for exactly this action and resource, and uses it up. Never throws.
    * @param reveals the places where the action decrypts secrets; the token must be allowed to reveal in all of them
@@ -45,7 +45,7 @@ export type Grants = {
   use(grant: string, act: GrantAction, resource: string, reveals: readonly RevealTarget[]): Promise<GrantUse>;
 };
 
-type Right = (typeof READER_RIGHTS)[number];
+type Right = (typeof GRANT_KEY_RIGHTS)[number];
 
 /**
  * Any one of the listed rights is enough, although an action that decrypts secrets also needs `reveal`. `task.issue`
@@ -72,7 +72,11 @@ const RIGHTS_BY_ACTION: Readonly<Record<GrantAction, readonly [Right, ...Right[]
 /** The allowed clock skew between two hosts. */
 const SKEW_S = 5;
 
-export function createGrants(holders: HolderLookup, usedGrants: UsedGrants, nowS: () => number): Grants {
+export function createGrantVerifier(
+  holders: HolderLookup,
+  usedGrants: UsedGrantTracker,
+  nowS: () => number,
+): GrantVerifier {
   return {
     async use(grant, act, resource, reveals) {
       const use: GrantUse = {};
@@ -118,7 +122,7 @@ function toGrantRefusal(error: unknown): ColonnadeError {
 
 /** Signing out doesn't require any right. */
 function isOwnSignOut({ isSignIn, token_id }: GrantHolder, resource: string): boolean {
-  return isSignIn === true && resource === computeGrantResource(kmsDeleteReader, { token_id });
+  return isSignIn === true && resource === computeGrantRequestDigest(kmsDeleteGrantKey, { token_id });
 }
 
 /**
@@ -209,14 +213,14 @@ export type GrantGuard = <T, Req extends z.ZodType>(
   work: (holder: { sub: string; tokenId: string }) => Promise<T>,
 ) => Promise<T>;
 
-export function createGrantGuard(grants: Grants, trail: AuditTrail): GrantGuard {
+export function createGrantGuard(grants: GrantVerifier, trail: AuditTrail): GrantGuard {
   return async (request, record, work) => {
     const { endpoint, message, call, reveals = [] } = request;
     const act = endpoint.grant;
     const { holder, refusal } = await grants.use(
       message.grant,
       act,
-      computeGrantResource(endpoint, message),
+      computeGrantRequestDigest(endpoint, message),
       reveals,
     );
     const span = trail.begin({

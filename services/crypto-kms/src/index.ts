@@ -1,2 +1,2 @@
 export { type KmsConfig, kmsSettings, readKmsConfig } from './config.ts';
-export { createKms, type Kms } from './service.ts';
+export { createKms, type RunningKms } from './service.ts';

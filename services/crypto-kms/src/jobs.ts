@@ -1,11 +1,11 @@
 // The background jobs of crypto-kms. See packages/service-kit/README.md for the fields.
 import { toColonnadeError } from '@colonnade/contracts';
-import type { TaskView } from '@colonnade/identity';
+import type { LiveTaskCache } from '@colonnade/identity';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { TokenRegistry } from './api-tokens.ts';
 import { getKeyPollMs, type KmsConfig } from './config.ts';
-import type { RootKeyCheck } from './keyring/root-key-check.ts';
+import type { RootKeyCommandCheck } from './keyring/root-key-check.ts';
 import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -13,7 +13,7 @@ import type { Telemetry } from './telemetry.ts';
  * The jobs that every replica runs. They need no lease, because if two replicas make competing changes, the state
  * rejects the second.
  */
-export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) {
+export function kmsJobs(tasks: Pick<LiveTaskCache, 'refresh'>, telemetry: Telemetry) {
   return {
     readTaskStates: {
       everyMs: 500,
@@ -25,7 +25,7 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
 }
 
 /** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
-export function tokenJobs(
+export function tokenCleanupJobs(
   { tokensKeepDays: days }: KmsConfig,
   { tokenRegistry, dateGuard }: { tokenRegistry: TokenRegistry; dateGuard: DateGuard },
   telemetry: Telemetry,
@@ -45,7 +45,7 @@ export function tokenJobs(
 }
 
 /** The job of a replica that gets its root key from a command. */
-export function rootKeyJobs(config: KmsConfig, check: RootKeyCheck, telemetry: Telemetry) {
+export function rootKeyCheckJobs(config: KmsConfig, check: RootKeyCommandCheck, telemetry: Telemetry) {
   return {
     checkRootKey: {
       // Replicas that start together must not try a wrong PIN together.

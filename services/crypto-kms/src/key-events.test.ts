@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyVersion } from '@colonnade/keyring';
-import { computeKeyEvents, type PublishedKey } from './key-events.ts';
+import { computeKeyEvents, type LastPublishedKeyState } from './key-events.ts';
 
 const buildVersion = (number: number, overrides: Partial<KeyVersion> = {}): KeyVersion => ({
   version: number,
@@ -20,7 +20,7 @@ const fakeKeyring = (versions: readonly KeyVersion[], minVersion = 1) => ({
   minVersion: () => minVersion,
 });
 const poll = (
-  published: PublishedKey | undefined,
+  published: LastPublishedKeyState | undefined,
   versions: readonly KeyVersion[],
   minVersion = 1,
   nowMs = 1000,

@@ -7,12 +7,12 @@ import {
   eventMsgId,
   getExpectedEventSubject,
   int,
-  KEYS_SOURCE,
+  KEY_EVENT_SOURCE,
   type KeyEventType,
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
-import type { Keyring, KeyVersion, KmsState } from '@colonnade/keyring';
+import type { Keyring, KeyVersion, KmsStateStore } from '@colonnade/keyring';
 import { zKeyName } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
@@ -22,7 +22,7 @@ const BUDGET_MS = 2000;
 const FOLDER = 'keys-told';
 
 type Options = {
-  state: KmsState;
+  state: KmsStateStore;
   dateGuard: DateGuard;
   bus: Pick<Bus, 'publishDurable'>;
   telemetry: Pick<Telemetry, 'keysRead' | 'keyEventPublished'>;
@@ -34,15 +34,15 @@ type Options = {
  * @returns a function that publishes any new events, for a job to call
  * @throws ColonnadeError `misconfigured` if the published state cannot be read
  */
-export async function openKeyEvents(
+export async function openKeyEventPublisher(
   keyring: Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>,
   { state, bus, telemetry, dateGuard }: Options,
 ): Promise<() => Promise<void>> {
   state.open(FOLDER);
   const file = path.join(FOLDER, `${keyring.name}.json`);
-  const read = () => state.read(file, zPublishedKey);
-  const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
-  const computeEvents = (last: PublishedKey | undefined) =>
+  const read = () => state.read(file, zLastPublishedKeyState);
+  const write = (content: LastPublishedKeyState) => state.replace(file, zLastPublishedKeyState, content);
+  const computeEvents = (last: LastPublishedKeyState | undefined) =>
     computeKeyEvents(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
   let published = await read();
   if (published === undefined) {
@@ -87,7 +87,7 @@ const EVENT_BY_PHASE = {
 } as const satisfies Record<Phase, KeyEventType>;
 
 /** The last published state of a key, kept in one file that all replicas share. */
-const zPublishedKey = z.strictObject({
+const zLastPublishedKeyState = z.strictObject({
   format: z.literal('colonnade-key-told/1'),
   name: zKeyName,
   /** A publication counter, used in the IDs of events that can recur. */
@@ -101,8 +101,8 @@ const zPublishedKey = z.strictObject({
     }),
   ),
 });
-export type PublishedKey = z.output<typeof zPublishedKey>;
-type PublishedVersion = PublishedKey['versions'][number];
+export type LastPublishedKeyState = z.output<typeof zLastPublishedKeyState>;
+type PublishedVersion = LastPublishedKeyState['versions'][number];
 
 type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
 
@@ -113,11 +113,11 @@ type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
  * @param erasedUpToMs a version that is due after this time has not been erased
  */
 export function computeKeyEvents(
-  published: PublishedKey | undefined,
+  published: LastPublishedKeyState | undefined,
   keyring: KeyringView,
   nowMs: number,
   erasedUpToMs: number = nowMs,
-): { events: CloudEvent[]; published: PublishedKey } {
+): { events: CloudEvent[]; published: LastPublishedKeyState } {
   const versions = keyring.versions();
   const before = new Map(published?.versions.map((entry) => [entry.version, entry]));
   const events: CloudEvent[] = [];
@@ -210,7 +210,7 @@ function buildVersionEvent(
   const idSuffix = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${idSuffixes[type]}` : '';
   return buildSystemEvent({
     type,
-    source: KEYS_SOURCE,
+    source: KEY_EVENT_SOURCE,
     subject: `/keys/${name}`,
     incarnation: getIncarnation(versions()),
     id: `${name}.${version}.${created_at_ms}.${type}${idSuffix}`,
@@ -227,13 +227,13 @@ function buildVersionEvent(
 
 function buildMinVersionEvent(
   { name, versions }: KeyringView,
-  published: PublishedKey,
+  published: LastPublishedKeyState,
   minVersion: number,
 ): CloudEvent {
   const incarnation = getIncarnation(versions());
   return buildSystemEvent({
     type: minVersion > published.min_version ? 'key.barred' : 'key.unbarred',
-    source: KEYS_SOURCE,
+    source: KEY_EVENT_SOURCE,
     subject: `/keys/${name}`,
     incarnation,
     id: `${name}.${incarnation}.min-version.${published.number}.${minVersion}`,

@@ -1,5 +1,5 @@
 import { createHmac, createSecretKey, randomBytes } from 'node:crypto';
-import { type KmsState, readOrCreateEntry } from '@colonnade/keyring';
+import { type KmsStateStore, readOrCreateEntry } from '@colonnade/keyring';
 import { z } from 'zod';
 
 const zMacFile = z.strictObject({
@@ -19,7 +19,7 @@ export type Mac = (digestHex: string) => string;
  * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
  * untouched
  */
-export async function loadMac(state: KmsState): Promise<Mac> {
+export async function loadMac(state: KmsStateStore): Promise<Mac> {
   const file = 'mac-key.json';
   const { key_hex } = await readOrCreateEntry(state, file, zMacFile, () => ({
     format: 'colonnade-mac-key/1' as const,

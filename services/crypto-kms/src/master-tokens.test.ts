@@ -14,28 +14,28 @@ import { BRIDGE_AUDIENCE, ColonnadeError, IDENTITY_ISSUER, MASTER_TOKEN_TYP } fr
 import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import {
-  createMasterTokens,
+  createMasterTokenService,
   type IdentityKeys,
   loadIdentityKeys,
-  type MasterTokens,
+  type MasterTokenService,
 } from './master-tokens.ts';
-import { openRevocations, type Revocations } from './spent-tokens.ts';
+import { openRevocationStore, type RevocationStore } from './spent-tokens.ts';
 
 /** None of these tests use a workload identity. */
 const noIdentity = () => assert.fail();
 
 let dir: string;
 let keys: IdentityKeys;
-let revocations: Revocations;
-let tokens: MasterTokens;
+let revocations: RevocationStore;
+let tokens: MasterTokenService;
 let now = 1_800_000_000;
 
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-tokens-'));
   const state = path.join(dir, 'state');
-  revocations = await openRevocations(createFolderState(state), () => now);
+  revocations = await openRevocationStore(createFolderState(state), () => now);
   keys = await loadIdentityKeys(createFolderState(state));
-  tokens = createMasterTokens(keys, revocations, () => now, noIdentity);
+  tokens = createMasterTokenService(keys, revocations, () => now, noIdentity);
 });
 after(() => rm(dir, { recursive: true }));
 
@@ -172,9 +172,9 @@ test('refuses a previously accepted token once it expires or is revoked', async 
   assert.equal(await tryVerify(first.token), 'has expired');
   await revocations.revoke(second.jti, now + 600);
   assert.equal(await tryVerify(second.token), 'is revoked');
-  const reopened = createMasterTokens(
+  const reopened = createMasterTokenService(
     await loadIdentityKeys(createFolderState(path.join(dir, 'state'))),
-    await openRevocations(createFolderState(path.join(dir, 'state')), () => now),
+    await openRevocationStore(createFolderState(path.join(dir, 'state')), () => now),
     () => now,
     noIdentity,
   );
@@ -193,7 +193,7 @@ test('forgets a revocation once its token must have expired', async () => {
 
 test('does not mistake a missing state folder for "nothing is revoked"', async () => {
   const lostDir = path.join(dir, 'lost');
-  const lostRevocations = await openRevocations(createFolderState(lostDir), () => now);
+  const lostRevocations = await openRevocationStore(createFolderState(lostDir), () => now);
   assert.equal(await lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
   await rm(lostDir, { recursive: true });
   await assert.rejects(lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), {

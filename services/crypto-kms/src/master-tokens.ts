@@ -10,14 +10,14 @@ import {
   ColonnadeError,
   IDENTITY_ISSUER,
   MASTER_TOKEN_TYP,
-  masterSubject,
+  masterTokenSubject,
   type PublicJwk,
 } from '@colonnade/contracts';
 import { createMasterVerifier, type VerifyKey } from '@colonnade/identity';
-import { type KmsState, readOrCreateEntry } from '@colonnade/keyring';
+import { type KmsStateStore, readOrCreateEntry } from '@colonnade/keyring';
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
-import type { Revocations } from './spent-tokens.ts';
+import type { RevocationStore } from './spent-tokens.ts';
 
 /**
  * The keys that sign master tokens, which are separate from the KEK. Only the active key signs, but any of them can
@@ -50,7 +50,7 @@ const zKeyFile = z.strictObject({
  * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
  * untouched
  */
-export async function loadIdentityKeys(state: KmsState): Promise<IdentityKeys> {
+export async function loadIdentityKeys(state: KmsStateStore): Promise<IdentityKeys> {
   const file = 'identity-key.json';
   const content = await readOrCreateEntry(state, file, zKeyFile, async () => {
     const first = await generatePrivateJwk();
@@ -102,7 +102,7 @@ function computeThumbprint(x: string): Promise<string> {
   return calculateJwkThumbprint({ kty: 'OKP', crv: 'Ed25519', x });
 }
 
-export type MasterTokens = {
+export type MasterTokenService = {
   issue(master: string, lifetimeS: number): Promise<{ token: string; jti: string; expiresAtMs: number }>;
   /**
    * Checks that a token belongs to this master.
@@ -116,18 +116,18 @@ export type MasterTokens = {
  * with the same rights.
  * @param verifyWorkload verifies an enrolled identity
  */
-export function createMasterTokens(
+export function createMasterTokenService(
   keys: IdentityKeys,
-  revocations: Revocations,
+  revocations: RevocationStore,
   nowS: () => number,
   verifyWorkload: Parameters<typeof createMasterVerifier>[0]['verifyWorkload'],
-): MasterTokens {
+): MasterTokenService {
   const verify = createMasterVerifier({ findKey: keys.find, verifyWorkload, nowMs: () => nowS() * 1000 });
   return {
     issue: (master, lifetimeS) => issue(keys, master, lifetimeS, nowS()),
     async verify(token, master) {
       const { sub, tokenId } = await verify(token);
-      if (sub !== masterSubject(master)) throw invalidTokenError("is another master's");
+      if (sub !== masterTokenSubject(master)) throw invalidTokenError("is another master's");
       if (await revocations.isRevoked(tokenId)) throw invalidTokenError('is revoked');
       return { jti: tokenId };
     },
@@ -140,7 +140,7 @@ async function issue(keys: IdentityKeys, master: string, lifetimeS: number, nowS
   const token = await new SignJWT()
     .setProtectedHeader({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })
     .setIssuer(IDENTITY_ISSUER)
-    .setSubject(masterSubject(master))
+    .setSubject(masterTokenSubject(master))
     .setAudience(BRIDGE_AUDIENCE)
     .setIssuedAt(nowS)
     .setNotBefore(nowS)

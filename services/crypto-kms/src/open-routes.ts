@@ -1,12 +1,12 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
-  kmsOpenForApi,
-  kmsOpenForMerger,
-  kmsVerifyForApi,
-  masterSubject,
-  type OpenContext,
+  type DecryptContext,
+  kmsDecryptForMerger,
+  kmsRevealSecret,
+  kmsVerifySuppliedCiphertext,
+  masterTokenSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
 import { type KekProvider, openValue } from '@colonnade/keyring';
@@ -21,25 +21,25 @@ import {
   verifyWithAudit,
 } from './audit-trail.ts';
 import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
-import { buildAad, checkMergeScope, checkOpenContext } from './context.ts';
-import { pickFields } from './fields.ts';
+import { assertScopeAllowedForMinion, buildAad, checkOpenContext } from './context.ts';
+import { pickSecretFields } from './fields.ts';
 import type { GrantGuard } from './grants.ts';
-import type { MasterTokens } from './master-tokens.ts';
+import type { MasterTokenService } from './master-tokens.ts';
 import type { Telemetry } from './telemetry.ts';
 
-type Request = z.output<typeof kmsOpenForMerger.request>;
-type Response = z.output<typeof kmsOpenForMerger.response>;
+type Request = z.output<typeof kmsDecryptForMerger.request>;
+type Response = z.output<typeof kmsDecryptForMerger.response>;
 
-export type MergerOpenDeps = {
+export type MergerDecryptDeps = {
   keys: KekProvider;
-  tokens: MasterTokens;
+  tokens: MasterTokenService;
   rateLimiter: RateLimiter;
   trail: AuditTrail;
   telemetry: Telemetry;
 };
 
 /** Decrypts the secrets for one merge, authorized by the token of the requesting master. */
-export function createMergerOpenHandler(deps: MergerOpenDeps) {
+export function createMergerDecryptHandler(deps: MergerDecryptDeps) {
   const { keys, tokens, rateLimiter, trail, telemetry } = deps;
   const begin = (
     user: { username: string; groups: readonly string[] },
@@ -48,7 +48,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
   ) =>
     trail.begin({
       verb: 'open',
-      endpoint: kmsOpenForMerger,
+      endpoint: kmsDecryptForMerger,
       call,
       user,
       caller: 'pillar-merger',
@@ -61,13 +61,17 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
       (user) => begin(user, request, call),
       () => tokens.verify(request.token, master),
     );
-    const span = begin({ username: masterSubject(master), groups: ['colonnade:masters'] }, request, call);
+    const span = begin(
+      { username: masterTokenSubject(master), groups: ['colonnade:masters'] },
+      request,
+      call,
+    );
     let items: ItemResult<Value>[];
     try {
       checkBatchBytes(request.items);
-      checkRate(rateLimiter, master, request.items.length);
+      enforceMasterRateLimit(rateLimiter, master, request.items.length);
       items = await processEachItem(request.items, call, ({ context, enc }) => {
-        checkMergeScope(context, master, minion_id);
+        assertScopeAllowedForMinion(context, master, minion_id);
         return openValue(keys, buildAad(context), enc);
       });
     } catch (error) {
@@ -90,7 +94,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
  * Counts secrets against a master's rate limit.
  * @throws ColonnadeError `rate_limited`
  */
-export function checkRate(rateLimiter: RateLimiter, master: string, secrets: number): void {
+export function enforceMasterRateLimit(rateLimiter: RateLimiter, master: string, secrets: number): void {
   if (!rateLimiter.take(master, secrets).allowed) {
     throw new ColonnadeError('rate_limited', 'the master has exceeded its rate limit for items per second');
   }
@@ -113,26 +117,26 @@ function buildRefusalAnnotations(
 }
 
 /** Routes that reveal or verify one encrypted value. Each needs a grant for that exact value and context. */
-export function openRoutes(keys: KekProvider, guard: GrantGuard): Route[] {
-  const open = async ({ context, enc }: { context: OpenContext; enc: Value }) => {
+export function revealAndVerifyRoutes(keys: KekProvider, guard: GrantGuard): BusRoute[] {
+  const open = async ({ context, enc }: { context: DecryptContext; enc: Value }) => {
     checkOpenContext(context);
     return openValue(keys, buildAad(context), enc);
   };
-  const buildGuardTarget = ({ context }: { context: OpenContext }) => ({
+  const buildGuardTarget = ({ context }: { context: DecryptContext }) => ({
     reveals: [context],
     objectRef: contextToPillarRef(context),
   });
   return [
-    createRoute(kmsOpenForApi, async (message, call) => {
-      const guarded = { endpoint: kmsOpenForApi, message, call, ...buildGuardTarget(message) };
+    createBusRoute(kmsRevealSecret, async (message, call) => {
+      const guarded = { endpoint: kmsRevealSecret, message, call, ...buildGuardTarget(message) };
       const { fields } = message;
       const reveal = async () =>
-        fields === undefined ? open(message) : pickFields(await open(message), fields);
+        fields === undefined ? open(message) : pickSecretFields(await open(message), fields);
       return { value: await guard(guarded, runAudited, reveal) };
     }),
-    createRoute(kmsVerifyForApi, async (message, call) => {
+    createBusRoute(kmsVerifySuppliedCiphertext, async (message, call) => {
       const guarded = {
-        endpoint: kmsVerifyForApi,
+        endpoint: kmsVerifySuppliedCiphertext,
         message,
         call,
         verb: 'verify',

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
-import { createRecordQueue, type QueueWatcher } from './record-queue.ts';
+import { type AuditQueueTelemetry, createAuditRecordQueue } from './record-queue.ts';
 
-function createWatcher(): QueueWatcher & { pending: number; lost: number; unstorable: string[] } {
+function createWatcher(): AuditQueueTelemetry & { pending: number; lost: number; unstorable: string[] } {
   const watcher = {
     pending: 0,
     lost: 0,
@@ -33,7 +33,7 @@ function createGatedStream() {
 
 test('accepts records without waiting for the stream, up to its limit', async () => {
   const watcher = createWatcher();
-  const queue = createRecordQueue(5, watcher);
+  const queue = createAuditRecordQueue(5, watcher);
   const stream = createGatedStream();
   // 32 records are being published, and 5 are waiting.
   for (let id = 0; id < 37; id += 1) await queue.add(stream.publish(id), startCall(1000));
@@ -51,7 +51,7 @@ test('accepts records without waiting for the stream, up to its limit', async ()
 });
 
 test("a caller that timed out does not take another caller's slot", async () => {
-  const queue = createRecordQueue(1, createWatcher());
+  const queue = createAuditRecordQueue(1, createWatcher());
   const stream = createGatedStream();
   for (let id = 0; id < 33; id += 1) await queue.add(stream.publish(id), startCall(1000));
   const results = Promise.allSettled(
@@ -70,7 +70,7 @@ test("a caller that timed out does not take another caller's slot", async () => 
 test('reports how many records it had to drop', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const watcher = createWatcher();
-  const queue = createRecordQueue(100, watcher);
+  const queue = createAuditRecordQueue(100, watcher);
   const stream = createGatedStream();
   for (let id = 0; id < 40; id += 1) await queue.add(stream.publish(id), startCall(100));
   const stopped = queue[Symbol.asyncDispose]();
@@ -85,7 +85,7 @@ test('reports how many records it had to drop', async (t) => {
 test('shutdown finishes after the last record, including one that was still waiting for room', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const watcher = createWatcher();
-  const queue = createRecordQueue(1, watcher);
+  const queue = createAuditRecordQueue(1, watcher);
   const stream = createGatedStream();
   const added = Array.from({ length: 40 }, (_, id) => queue.add(stream.publish(id), startCall(60_000)));
   const stopped = queue[Symbol.asyncDispose]();
@@ -96,7 +96,7 @@ test('shutdown finishes after the last record, including one that was still wait
 
 test('reports a record that can never be stored, without blocking the others', async () => {
   const watcher = createWatcher();
-  const queue = createRecordQueue(5, watcher);
+  const queue = createAuditRecordQueue(5, watcher);
   const stream = createGatedStream();
   stream.open();
   await queue.add(async () => Promise.reject(new ColonnadeError('value_invalid', 'x')), startCall(100));

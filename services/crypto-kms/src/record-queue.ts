@@ -5,7 +5,7 @@ import fastq from 'fastq';
 type Publish = () => Promise<void>;
 
 /** Queues audit records so that replies don't have to wait for them to be stored. */
-export type RecordQueue = AsyncDisposable & {
+export type AuditRecordQueue = AsyncDisposable & {
   /**
    * Queues a record. If the buffer is full, this waits for room until the caller's deadline.
    * @param publish retries until the stream has the record, and throws only if it can never be stored
@@ -14,7 +14,7 @@ export type RecordQueue = AsyncDisposable & {
   add(publish: Publish, call: CallContext): Promise<void>;
 };
 
-export type QueueWatcher = {
+export type AuditQueueTelemetry = {
   /** Reports the number of records that are queued but not yet acknowledged. */
   recordsPending(count: number): void;
   /** Reports the number of records dropped at shutdown. */
@@ -36,7 +36,7 @@ const OVERLOADED_MESSAGE = 'crypto-kms cannot store its audit records fast enoug
  * down, the buffer fills up, and then requests fail rather than go unrecorded. packages/audit handles the retries.
  * @param limit how many records may wait for a publisher
  */
-export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQueue {
+export function createAuditRecordQueue(limit: number, watcher: AuditQueueTelemetry): AuditRecordQueue {
   /** The callers waiting for room, oldest first. Calling an entry queues its record. */
   const waiting = new Set<() => void>();
   // Keep our own count, because fastq walks its whole list to get its length.

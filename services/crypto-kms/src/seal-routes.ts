@@ -1,28 +1,28 @@
 import type { AuditSpan } from '@colonnade/audit';
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
+  type DecryptContext,
   type Enc,
   type Endpoint,
   hasEncMarker,
   hasNestedEncMarker,
-  kmsCheck,
-  kmsFields,
-  kmsReseal,
+  kmsChangeSecretFields,
+  kmsCheckDecryptable,
+  kmsGetSecretValueTypes,
+  kmsResealMovedSecrets,
   kmsRewrap,
   kmsSeal,
-  kmsTypes,
   LIMITS,
-  type OpenContext,
 } from '@colonnade/contracts';
 import { type KekProvider, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { checkValue, getValueType, type Value, ValueError } from '@colonnade/value';
 import { type AuditTrail, contextToPillarRef, runAudited } from './audit-trail.ts';
 import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
 import { buildAad, checkOpenContext, checkSealContext } from './context.ts';
-import { changeFields, pickFields } from './fields.ts';
-import type { RecipeGenerator } from './generate/recipes.ts';
+import { applySecretFieldsChange, pickSecretFields } from './fields.ts';
+import type { RecipeValueGenerator } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -33,12 +33,12 @@ import type { Telemetry } from './telemetry.ts';
 const ITEM_OVERHEAD_BYTES = 512;
 
 /** Routes that pillar-api uses to maintain its stored values. They don't act on behalf of a user. */
-export function maintenanceRoutes(
+export function secretMaintenanceRoutes(
   keys: KekProvider,
   trail: AuditTrail,
   telemetry: Telemetry,
-  createGenerator: () => RecipeGenerator,
-): Route[] {
+  createGenerator: () => RecipeValueGenerator,
+): BusRoute[] {
   /** Writes one audit record for the whole batch. Each failed item carries its own error. */
   const handleBatch = async <R>(
     verb: string,
@@ -60,24 +60,24 @@ export function maintenanceRoutes(
     return { items };
   };
   return [
-    createRoute(kmsSeal, ({ items }, call) =>
+    createBusRoute(kmsSeal, ({ items }, call) =>
       handleBatch('seal', kmsSeal, call, () => sealBatch(keys, items, call)),
     ),
-    createRoute(kmsFields, ({ items }, call) =>
-      handleBatch('seal', kmsFields, call, async () => {
+    createBusRoute(kmsChangeSecretFields, ({ items }, call) =>
+      handleBatch('seal', kmsChangeSecretFields, call, async () => {
         checkBatchBytes(items.flatMap(({ keep, also }) => [keep ?? [], also ?? []].flat()));
         await keys.prepare(items.length);
         const generate = createGenerator();
         return processEachItem(items, call, async (change) => {
           checkSealContext(change.context);
-          const { plaintext, generated } = await changeFields(keys, generate, change);
+          const { plaintext, generated } = await applySecretFieldsChange(keys, generate, change);
           return { enc: sealItem(keys, change.context, plaintext), made: generated };
         });
       }),
     ),
     // Checks that stored values still decrypt in their contexts, without returning the plaintext.
-    createRoute(kmsCheck, ({ items }, call) =>
-      handleBatch('check', kmsCheck, call, async () => {
+    createBusRoute(kmsCheckDecryptable, ({ items }, call) =>
+      handleBatch('check', kmsCheckDecryptable, call, async () => {
         checkBatchBytes(items);
         return processEachItem(items, call, ({ context, enc }): Record<string, never> => {
           checkOpenContext(context);
@@ -86,18 +86,20 @@ export function maintenanceRoutes(
         });
       }),
     ),
-    createRoute(kmsTypes, ({ items }, call) =>
-      handleBatch('check', kmsTypes, call, async () => {
+    createBusRoute(kmsGetSecretValueTypes, ({ items }, call) =>
+      handleBatch('check', kmsGetSecretValueTypes, call, async () => {
         checkBatchBytes(items);
         return processEachItem(items, call, ({ context, enc, field }) => {
           checkOpenContext(context);
           const value = openValue(keys, buildAad(context), enc);
-          return getValueType(field === undefined ? value : (pickFields(value, [field])[field] ?? null));
+          return getValueType(
+            field === undefined ? value : (pickSecretFields(value, [field])[field] ?? null),
+          );
         });
       }),
     ),
     // Moves stored values to the active key. Only their wrapping changes.
-    createRoute(kmsRewrap, ({ items }, call) =>
+    createBusRoute(kmsRewrap, ({ items }, call) =>
       handleBatch('rewrap', kmsRewrap, call, async () => {
         await keys.prepare(items.length);
         return processEachItem(items, call, ({ context, ...wrapping }) => {
@@ -111,7 +113,7 @@ export function maintenanceRoutes(
 
 async function sealBatch(
   keys: KekProvider,
-  items: readonly { context: OpenContext; value: Value }[],
+  items: readonly { context: DecryptContext; value: Value }[],
   call: CallContext,
 ): Promise<ItemResult<Enc>[]> {
   await keys.prepare(items.length);
@@ -128,7 +130,7 @@ async function sealBatch(
   );
 }
 
-function sealItem(keys: KekProvider, context: OpenContext, value: Value): Enc {
+function sealItem(keys: KekProvider, context: DecryptContext, value: Value): Enc {
   checkSealContext(context);
   assertPlaintext(value);
   const enc = sealValue(keys, buildAad(context), value);
@@ -158,14 +160,14 @@ const MAX_RECORDED_MOVES = 5;
  * Re-encrypts values for new contexts. That changes who can read a secret, so it has the same requirement as a reveal:
  * a single-use grant for exactly these contexts, from a user who may read secrets.
  */
-export function resealRoute(keys: KekProvider, guard: GrantGuard, telemetry: Telemetry): Route {
-  return createRoute(kmsReseal, async (message, call) => {
+export function resealRoute(keys: KekProvider, guard: GrantGuard, telemetry: Telemetry): BusRoute {
+  return createBusRoute(kmsResealMovedSecrets, async (message, call) => {
     const { items } = message;
     const moves = items.map(({ from, to }) => ({ from: buildAad(from), to: buildAad(to) }));
     const [first] = items;
     const isSingleItem = items.length === 1 && first !== undefined;
     const request = {
-      endpoint: kmsReseal,
+      endpoint: kmsResealMovedSecrets,
       message,
       call,
       reveals: items.map(({ from }) => from),

@@ -1,29 +1,29 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   buildIdentityAnnotations,
   ColonnadeError,
   kmsSignIn,
-  kmsTradeToken,
+  kmsTradeTokenForSignIn,
   LIMITS,
 } from '@colonnade/contracts';
-import { getReaderRights, getRevealScopes, type SignInCheck } from '@colonnade/identity';
+import { getKmsRightsForRoles, getRevealScopes, type SignInVerifier } from '@colonnade/identity';
 import type { TokenRegistry } from './api-tokens.ts';
 import { type AuditTrail, type BeginAuditSpan, runAuditedChange, verifyWithAudit } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
-import type { SignIns } from './sign-ins.ts';
+import type { SignInRegistry } from './sign-ins.ts';
 
 type Deps = {
-  check: SignInCheck;
-  signIns: SignIns;
+  check: SignInVerifier;
+  signIns: SignInRegistry;
   tokenRegistry: TokenRegistry;
   guard: GrantGuard;
   trail: AuditTrail;
 };
 
 /** Routes for the two ways to sign in: with an issuer's token, or with a grant from an API token. */
-export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: Deps): Route[] {
+export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: Deps): BusRoute[] {
   return [
-    createRoute(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
+    createBusRoute(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
       const objectRef = { resource: 'sign-ins', name: token_id };
       const begin: BeginAuditSpan = (user) =>
         trail.begin({ verb: 'sign-in', endpoint: kmsSignIn, call, user, caller: 'pillar-api', objectRef });
@@ -35,7 +35,7 @@ export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: De
         throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
       });
       const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
-      const rights = { rights: getReaderRights(signedIn), ...getRevealScopes(signedIn) };
+      const rights = { rights: getKmsRightsForRoles(signedIn), ...getRevealScopes(signedIn) };
       const entry = { token_id, grant_key_hex, sub, kind: identity.kind, expires_at_ms, ...rights };
       await runAuditedChange(
         begin({ username: sub, groups: [`colonnade:api-token:${token_id}`] }),
@@ -44,11 +44,11 @@ export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: De
       );
       return {};
     }),
-    createRoute(kmsTradeToken, (message, call) => {
+    createBusRoute(kmsTradeTokenForSignIn, (message, call) => {
       const { token_id, grant_key_hex } = message;
       const objectRef = { resource: 'sign-ins', name: token_id };
       return guard(
-        { endpoint: kmsTradeToken, message, call, objectRef },
+        { endpoint: kmsTradeTokenForSignIn, message, call, objectRef },
         runAuditedChange,
         async (holder) => {
           // Otherwise a sign-in could extend itself forever.

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import type { KmsState } from '@colonnade/keyring';
-import { openSignIns } from './sign-ins.ts';
+import type { KmsStateStore } from '@colonnade/keyring';
+import { openSignInRegistry } from './sign-ins.ts';
 
-function createMemoryState(entries: Map<string, unknown>): KmsState {
+function createMemoryState(entries: Map<string, unknown>): KmsStateStore {
   const state = {
     open() {},
     async refresh() {},
@@ -14,7 +14,7 @@ function createMemoryState(entries: Map<string, unknown>): KmsState {
     create: async (name: string, _: unknown, content: unknown) => Boolean(entries.set(name, content)),
     remove: async (name: string) => entries.delete(name),
   };
-  return state as unknown as KmsState;
+  return state as unknown as KmsStateStore;
 }
 
 const buildSignIn = (sub: string, expires_at_ms: number) => ({
@@ -28,7 +28,7 @@ const buildSignIn = (sub: string, expires_at_ms: number) => ({
 
 test('limits sign-ins per name and in total, exempts the root key from the total, and frees expired ones', async () => {
   const entries = new Map<string, unknown>();
-  const signIns = openSignIns(
+  const signIns = openSignInRegistry(
     createMemoryState(entries),
     { find: async () => undefined },
     { trustedNowMs: Date.now },
@@ -54,7 +54,7 @@ test('one person cannot crowd out everyone else by signing in and out', async ()
   const ended = Array.from({ length: LIMITS.signInsKeptPerName }, (_, i) => {
     return [`sign-ins/${i}`, { ...buildSignIn('ann', 10), ended: true }] as const;
   });
-  const signIns = openSignIns(
+  const signIns = openSignInRegistry(
     createMemoryState(new Map(ended)),
     { find: async () => undefined },
     { trustedNowMs: Date.now },

@@ -1,6 +1,6 @@
-import { ColonnadeError, int, LIMITS, READER_RIGHTS, zRoleScope } from '@colonnade/contracts';
+import { ColonnadeError, GRANT_KEY_RIGHTS, int, LIMITS, zRoleScope } from '@colonnade/contracts';
 import { ROOT_KEY_SUB } from '@colonnade/identity';
-import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
+import { type KmsStateStore, removeExpiredEntries } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
 import type { TokenRegistry } from './api-tokens.ts';
@@ -16,7 +16,7 @@ const zSignIn = z.strictObject({
   /** A `traded` sign-in was created from the API token `parent_id`, and has that token's rights. */
   kind: z.enum(['person', 'ci', 'traded']),
   parent_id: z.string().optional(),
-  rights: z.array(z.enum(READER_RIGHTS)),
+  rights: z.array(z.enum(GRANT_KEY_RIGHTS)),
   /** The scopes in which the sign-in may reveal secrets. If absent, it may reveal anywhere. */
   reveal_scopes: z.array(zRoleScope).min(1).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
@@ -29,7 +29,7 @@ type SignIn = z.output<typeof zSignIn>;
  * Sign-ins are stored as `sign-ins/<token id>.json` rather than in `readers/`, where an older crypto-kms would reject
  * their extra fields.
  */
-export type SignIns = {
+export type SignInRegistry = {
   /** Returns the holder of a sign-in, or undefined if there is none or it has been ended. */
   find(tokenId: string): Promise<GrantHolder | undefined>;
   /**
@@ -41,11 +41,11 @@ export type SignIns = {
   end(tokenId: string): Promise<boolean>;
 };
 
-export function openSignIns(
-  state: KmsState,
+export function openSignInRegistry(
+  state: KmsStateStore,
   tokenRegistry: Pick<TokenRegistry, 'find'>,
   dateGuard: DateGuard,
-): SignIns {
+): SignInRegistry {
   state.open(GROUP);
   const getFilePath = (tokenId: string) => `${GROUP}/${tokenId}.json`;
   const readLive = async (tokenId: string) => {
@@ -93,7 +93,7 @@ export function openSignIns(
  * @throws ColonnadeError `rate_limited`
  */
 async function pruneAndEnforceLimits(
-  state: KmsState,
+  state: KmsStateStore,
   sub: string,
   nowMs: number,
   dateGuard: DateGuard,

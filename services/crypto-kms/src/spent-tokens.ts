@@ -2,9 +2,14 @@ import { createHash } from 'node:crypto';
 import { open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, int, KMS_USED_PREFIX, KMS_USED_RETENTION_MS } from '@colonnade/contracts';
 import {
-  type KmsState,
+  ColonnadeError,
+  int,
+  KMS_USED_GRANTS_PREFIX,
+  KMS_USED_GRANTS_RETENTION_MS,
+} from '@colonnade/contracts';
+import {
+  type KmsStateStore,
   listStateDir,
   openStateDir,
   removeExpiredEntries,
@@ -12,7 +17,7 @@ import {
 } from '@colonnade/keyring';
 import { z } from 'zod';
 
-export type Revocations = {
+export type RevocationStore = {
   /** Once this returns, the revocation is durable and visible to every process. Revoking twice is not an error. */
   revoke(jti: string, untilS: number): Promise<void>;
   /** @throws ColonnadeError `unavailable` if the state can't be read */
@@ -27,7 +32,10 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
  * each other's changes or fall out of sync. A file is removed once its token is sure to have expired.
  * @param nowS must never be ahead, or a revoked token would work again once the date is corrected
  */
-export async function openRevocations(state: KmsState, nowS: () => number): Promise<Revocations> {
+export async function openRevocationStore(
+  state: KmsStateStore,
+  nowS: () => number,
+): Promise<RevocationStore> {
   const dir = 'revoked';
   state.open(dir);
   const prune = () => removeExpiredEntries(state, dir, zRevocation, ({ until_s }) => until_s < nowS());
@@ -44,7 +52,7 @@ export async function openRevocations(state: KmsState, nowS: () => number): Prom
 }
 
 /** Tracks used grants, so that each works only once across all processes. */
-export type UsedGrants = {
+export type UsedGrantTracker = {
   /**
    * @returns false if the grant was already used
    * @throws ColonnadeError `overloaded`, `unavailable`
@@ -56,7 +64,7 @@ const PRUNE_INTERVAL_MS = 30_000;
 const MAX_LIVE_GRANTS = 50_000;
 
 /** Stores one empty file per used grant. Files are created with O_EXCL, so the file system settles races. */
-export function openUsedGrants(stateDir: string): UsedGrants {
+export function openFolderUsedGrantTracker(stateDir: string): UsedGrantTracker {
   const dir = path.join(stateDir, 'used-grants');
   openStateDir(dir);
   let liveCount = 0;
@@ -87,10 +95,12 @@ export function openUsedGrants(stateDir: string): UsedGrants {
  * Stores one empty message per used grant. NATS rejects a second message on the same subject, and expires the first
  * automatically.
  */
-export function createStreamUsedGrants(bus: Pick<Bus, 'putEntry'>): UsedGrants {
+export function createStreamUsedGrantTracker(bus: Pick<Bus, 'putEntry'>): UsedGrantTracker {
   return {
     use: (kid, jti) =>
-      bus.putEntry(`${KMS_USED_PREFIX}.${hashGrantId(kid, jti)}`, new Uint8Array(), { ifAbsent: true }),
+      bus.putEntry(`${KMS_USED_GRANTS_PREFIX}.${hashGrantId(kid, jti)}`, new Uint8Array(), {
+        ifAbsent: true,
+      }),
   };
 }
 
@@ -110,7 +120,8 @@ async function prune(dir: string): Promise<number> {
       ({ mtimeMs }) => mtimeMs,
       () => undefined,
     );
-    if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_RETENTION_MS) await rm(file, { force: true });
+    if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_GRANTS_RETENTION_MS)
+      await rm(file, { force: true });
     else liveCount += 1;
   }
   return liveCount;

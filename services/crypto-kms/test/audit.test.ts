@@ -7,10 +7,10 @@ import {
   AUDIT_STREAM,
   deriveGrantKey,
   encodeTree,
-  kmsIssueMaster,
-  kmsOpenForApi,
-  kmsOpenForMerger,
-  kmsPutReader,
+  kmsDecryptForMerger,
+  kmsIssueMasterToken,
+  kmsRegisterGrantKey,
+  kmsRevealSecret,
   kmsRevokeIdentity,
   kmsSeal,
   rootTarget,
@@ -45,10 +45,10 @@ const context = {
   name: 'x',
 };
 const reveal = async () =>
-  api.request(kmsOpenForApi, await kms.withAdminGrant(kmsOpenForApi, { context, enc }), call());
+  api.request(kmsRevealSecret, await kms.withAdminGrant(kmsRevealSecret, { context, enc }), call());
 const merge = async (budgetMs: number) =>
   merger.request(
-    kmsOpenForMerger,
+    kmsDecryptForMerger,
     { token, master: 'm1', minion_id: 'web1', items: [{ context, enc }] },
     call(budgetMs),
   );
@@ -60,8 +60,8 @@ before(async () => {
   ({ url } = await kms.start({ KMS_AUDIT_BUFFER: String(BUFFER) }));
   api = await kms.bus.connectAs('pillar-api');
   merger = await kms.bus.connectAs('pillar-merger');
-  const request = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
-  ({ token, jti } = await api.request(kmsIssueMaster, request, call()));
+  const request = await kms.withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 600 });
+  ({ token, jti } = await api.request(kmsIssueMasterToken, request, call()));
   const { items } = await api.request(kmsSeal, { items: [{ context, value: 'v' }] }, call());
   assert.ok(items[0]?.ok);
   enc = encodeTree(zEnc, items[0].result);
@@ -94,8 +94,8 @@ test('does nothing that needs an audit record while records cannot be stored', a
   await assertRejectsWithCode(reveal(), 'bus_unavailable');
   await assertRejectsWithCode(
     kms
-      .withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 })
-      .then((request) => api.request(kmsIssueMaster, request, call())),
+      .withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 60 })
+      .then((request) => api.request(kmsIssueMasterToken, request, call())),
     'bus_unavailable',
   );
   const reader = makeApiToken();
@@ -107,7 +107,7 @@ test('does nothing that needs an audit record while records cannot be stored', a
     expires_at_ms: null,
   };
   await assertRejectsWithCode(
-    api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, put), call()),
+    api.request(kmsRegisterGrantKey, await kms.withAdminGrant(kmsRegisterGrantKey, put), call()),
     'bus_unavailable',
   );
   assert.equal((await readdir(path.join(kms.stateDir, 'readers'))).length, 1);
@@ -119,7 +119,7 @@ test('does nothing that needs an audit record while records cannot be stored', a
   // Even a refusal needs a record.
   await assertRejectsWithCode(
     merger.request(
-      kmsOpenForMerger,
+      kmsDecryptForMerger,
       { token: 'x', master: 'm1', minion_id: 'a', items: [{ context, enc }] },
       call(),
     ),

@@ -3,7 +3,12 @@ import { createSecretKey, randomBytes, X509Certificate } from 'node:crypto';
 import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { kmsCreateAuthority, kmsFields, kmsListAuthorities, kmsRotateAuthority } from '@colonnade/contracts';
+import {
+  kmsChangeSecretFields,
+  kmsCreateAuthority,
+  kmsListAuthorities,
+  kmsRotateAuthority,
+} from '@colonnade/contracts';
 import { moveToStream, toRootKey } from '@colonnade/keyring';
 import { assertRejectsWithCode, call, prepareKms } from './support.ts';
 
@@ -59,7 +64,7 @@ for (const KMS_STATE of ['folder', 'stream'])
       [['trusting-new', 2]],
     );
     const { items } = await api.request(
-      kmsFields,
+      kmsChangeSecretFields,
       { items: [{ context, set: [], generate: [recipe] }] },
       call(BUDGET_MS),
     );

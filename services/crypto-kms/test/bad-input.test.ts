@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import {
-  HEADER_BUDGET_MS,
-  HEADER_REPLY_KEY,
-  kmsIssueMaster,
+  HEADER_REPLY_PUBLIC_KEY,
+  HEADER_TIME_BUDGET_MS,
+  kmsDecryptForMerger,
+  kmsIssueMasterToken,
   kmsJwks,
   kmsMac,
-  kmsOpenForApi,
-  kmsOpenForMerger,
-  kmsPutReader,
+  kmsRegisterGrantKey,
+  kmsRevealSecret,
   kmsSeal,
   LIMITS,
 } from '@colonnade/contracts';
@@ -27,8 +27,8 @@ before(async () => {
   api = await kms.bus.connectRaw('pillar-api');
   merger = await kms.bus.connectRaw('pillar-merger');
   const bus = await kms.bus.connectAs('pillar-api');
-  const request = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 });
-  ({ token } = await bus.request(kmsIssueMaster, request, call()));
+  const request = await kms.withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 60 });
+  ({ token } = await bus.request(kmsIssueMasterToken, request, call()));
 });
 after(() => kms[Symbol.asyncDispose]());
 
@@ -43,8 +43,8 @@ async function sendRaw(
   budgetMs = '5000',
 ) {
   const requestHeaders = headers();
-  requestHeaders.set(HEADER_BUDGET_MS, budgetMs);
-  requestHeaders.set(HEADER_REPLY_KEY, replyKey);
+  requestHeaders.set(HEADER_TIME_BUDGET_MS, budgetMs);
+  requestHeaders.set(HEADER_REPLY_PUBLIC_KEY, replyKey);
   const reply = await connection.request(subject, body, { timeout: 5000, headers: requestHeaders });
   const code = reply.headers?.get('Nats-Service-Error') || 'ok';
   return { code, text: code === 'ok' ? '' : reply.json<{ message: string }>().message };
@@ -136,60 +136,60 @@ describe('other endpoints', () => {
       `"items":[{"context":${context},"enc":1}]`,
     );
   const table: [string, string, () => string, string][] = [
-    ['open: no token', kmsOpenForMerger.subject, () => open({ token: undefined }), 'bad_request'],
+    ['open: no token', kmsDecryptForMerger.subject, () => open({ token: undefined }), 'bad_request'],
     [
       'open: a master with a separator',
-      kmsOpenForMerger.subject,
+      kmsDecryptForMerger.subject,
       () => open({ master: 'm1;x' }),
       'bad_request',
     ],
     [
       'open: a minion with a separator',
-      kmsOpenForMerger.subject,
+      kmsDecryptForMerger.subject,
       () => open({ minion_id: 'a:b' }),
       'bad_request',
     ],
     [
       'open: a token too long',
-      kmsOpenForMerger.subject,
+      kmsDecryptForMerger.subject,
       () => open({ token: 'x'.repeat(8193) }),
       'bad_request',
     ],
-    ['open: a good one', kmsOpenForMerger.subject, () => open({}), 'ok'],
+    ['open: a good one', kmsDecryptForMerger.subject, () => open({}), 'ok'],
     ['mac: no digest', kmsMac.subject, () => '{"sha256_hex":"xyz"}', 'bad_request'],
     ['mac: upper case', kmsMac.subject, () => `{"sha256_hex":"${'AB'.repeat(32)}"}`, 'bad_request'],
     ['jwks: something asked', kmsJwks.subject, () => '{"kid":"x"}', 'bad_request'],
-    ['issue: no lifetime', kmsIssueMaster.subject, () => '{"grant":"x","master":"m1"}', 'bad_request'],
+    ['issue: no lifetime', kmsIssueMasterToken.subject, () => '{"grant":"x","master":"m1"}', 'bad_request'],
     [
       'issue: forever',
-      kmsIssueMaster.subject,
+      kmsIssueMasterToken.subject,
       () => '{"grant":"x","master":"m1","lifetime_s":99999999999}',
       'bad_request',
     ],
     [
       'issue: a float',
-      kmsIssueMaster.subject,
+      kmsIssueMasterToken.subject,
       () => '{"grant":"x","master":"m1","lifetime_s":600.0}',
       'bad_request',
     ],
     [
       'reader: an unknown right',
-      kmsPutReader.subject,
+      kmsRegisterGrantKey.subject,
       () =>
         '{"grant":"x","token_id":"abcdefgh","sub":"a","rights":["root"],"grant_key_hex":"","expires_at_ms":null}',
       'bad_request',
     ],
-    ['reveal: no grant', kmsOpenForApi.subject, () => `{"context":${context},"enc":1}`, 'bad_request'],
+    ['reveal: no grant', kmsRevealSecret.subject, () => `{"context":${context},"enc":1}`, 'bad_request'],
     [
       'reveal: a grant of nothing',
-      kmsOpenForApi.subject,
+      kmsRevealSecret.subject,
       () => `{"grant":"a.b.c","context":${context},"enc":1}`,
       'unauthorized',
     ],
   ];
   for (const [name, subject, body, code] of table) {
     test(name, async () => {
-      const connection = subject === kmsOpenForMerger.subject ? merger : api;
+      const connection = subject === kmsDecryptForMerger.subject ? merger : api;
       assert.equal((await sendRaw(connection, subject, body())).code, code);
     });
   }
@@ -214,7 +214,7 @@ test('rate-limits and audits a master that asks for too much, without affecting 
     minion_id: 'web1',
     items: Array(count).fill(item),
   });
-  const work = [1, 2, 3].map(() => bus.request(kmsOpenForMerger, request(500), call()));
+  const work = [1, 2, 3].map(() => bus.request(kmsDecryptForMerger, request(500), call()));
   const results = await Promise.allSettled(work);
   assert.equal(
     results.filter((result) => result.status === 'rejected' && result.reason.code === 'rate_limited')

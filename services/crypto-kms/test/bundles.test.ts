@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import {
-  type BundleLabel,
   encodeTree,
-  kmsBundle,
-  kmsIssueMaster,
-  kmsRelease,
+  kmsBundleSecrets,
+  kmsIssueMasterToken,
+  kmsReleaseBundleKeys,
   kmsSeal,
   minionTarget,
   type ResolvedTarget,
   rootTarget,
+  type SecretBundleLabel,
   zEnc,
 } from '@colonnade/contracts';
 import { decrypt, type KekProvider } from '@colonnade/keyring';
@@ -25,8 +25,8 @@ const merger = await kms.bus.connectAs('pillar-merger');
 
 async function issueMasterToken(master: string) {
   const { token } = await api.request(
-    kmsIssueMaster,
-    await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 3600 }),
+    kmsIssueMasterToken,
+    await kms.withAdminGrant(kmsIssueMasterToken, { master, lifetime_s: 3600 }),
     call(),
   );
   return { token, master };
@@ -45,7 +45,11 @@ const m1 = await issueMasterToken('m1');
 const m2 = await issueMasterToken('m2');
 const items = [await seal(minionTarget('db', 'm2'), 'a'), await seal(minionTarget('db', 'm2'), 'b')];
 const rootItem = await seal(rootTarget, 'a');
-const { label, sealed_b64 } = await merger.request(kmsBundle, { ...m2, minion_id: 'db', items }, call());
+const { label, sealed_b64 } = await merger.request(
+  kmsBundleSecrets,
+  { ...m2, minion_id: 'db', items },
+  call(),
+);
 const merge = { asker: 0, bundles: [0], minion_id: 'db', pillarenv: 'auto', clock: 7 };
 
 function open(key: string | null | undefined): string {
@@ -58,9 +62,9 @@ function open(key: string | null | undefined): string {
   ).toString();
 }
 
-const release = (caller: typeof m1, bundle: BundleLabel, minion_id = 'db') =>
+const release = (caller: typeof m1, bundle: SecretBundleLabel, minion_id = 'db') =>
   merger.request(
-    kmsRelease,
+    kmsReleaseBundleKeys,
     { askers: [caller], bundles: [bundle], merges: [{ ...merge, minion_id }] },
     call(),
   );
@@ -94,7 +98,7 @@ test("a compromised merger gets no key for a cached bundle without the master's 
   ] as const) {
     const reply = await release(caller, label, minion);
     assert.deepEqual([getCodes(reply), reply.keys], [[code], [null]]);
-    await assert.rejects(merger.request(kmsBundle, { ...caller, minion_id: minion, items }, call()), {
+    await assert.rejects(merger.request(kmsBundleSecrets, { ...caller, minion_id: minion, items }, call()), {
       code,
     });
   }
@@ -116,16 +120,20 @@ test('a forged label gets a key that decrypts nothing', async () => {
 
 test("a minion's secret cannot be put in a bundle for all minions", async () => {
   await assert.rejects(
-    merger.request(kmsBundle, { ...m2, minion_id: 'db', items: [rootItem, ...items] }, call()),
+    merger.request(kmsBundleSecrets, { ...m2, minion_id: 'db', items: [rootItem, ...items] }, call()),
     { code: 'bad_request' },
   );
 });
 
 test('a refused merge neither affects the others in its group nor benefits from them', async () => {
-  const shared = await merger.request(kmsBundle, { ...m1, minion_id: 'db', items: [rootItem] }, call());
+  const shared = await merger.request(
+    kmsBundleSecrets,
+    { ...m1, minion_id: 'db', items: [rootItem] },
+    call(),
+  );
   const merges = [merge, { ...merge, bundles: [0, 1] }, { ...merge, bundles: [9] }];
   const reply = await merger.request(
-    kmsRelease,
+    kmsReleaseBundleKeys,
     { askers: [m1], bundles: [shared.label, label], merges },
     call(),
   );

@@ -4,16 +4,16 @@ import { after, before, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import {
   encodeTree,
-  HEADER_BUDGET_MS,
-  HEADER_REPLY_KEY,
-  kmsCheck,
+  HEADER_REPLY_PUBLIC_KEY,
+  HEADER_TIME_BUDGET_MS,
+  kmsCheckDecryptable,
   kmsCreateEnrollment,
+  kmsDecryptForMerger,
   kmsEnroll,
-  kmsIssueMaster,
-  kmsIssueTask,
-  kmsOpenForApi,
-  kmsOpenForMerger,
-  kmsRenewWorkload,
+  kmsIssueMasterToken,
+  kmsIssueTaskToken,
+  kmsRenewWorkloadToken,
+  kmsRevealSecret,
   kmsSeal,
   minionTarget,
   zEnc,
@@ -51,8 +51,8 @@ describe('fuzzing a running KMS', () => {
     merger = await kms.bus.connectAs('pillar-merger');
     rawApi = await kms.bus.connectRaw('pillar-api');
     rawMerger = await kms.bus.connectRaw('pillar-merger');
-    const issueRequest = await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
-    ({ token: master } = await api.request(kmsIssueMaster, issueRequest, call()));
+    const issueRequest = await kms.withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 600 });
+    ({ token: master } = await api.request(kmsIssueMasterToken, issueRequest, call()));
     const plainItems = [SECRET, 'another'].map((value) => ({ context, value }));
     const { items } = await api.request(kmsSeal, { items: plainItems }, call());
     sealed = items.map((item) => (item.ok ? encodeTree(zEnc, item.result) : assert.fail()));
@@ -62,8 +62,8 @@ describe('fuzzing a running KMS', () => {
   /** Sends a raw request and returns the reply's code and text. */
   async function sendRaw(connection: NatsConnection, subject: string, body: string) {
     const requestHeaders = headers();
-    requestHeaders.set(HEADER_BUDGET_MS, '5000');
-    requestHeaders.set(HEADER_REPLY_KEY, replyKey);
+    requestHeaders.set(HEADER_TIME_BUDGET_MS, '5000');
+    requestHeaders.set(HEADER_REPLY_PUBLIC_KEY, replyKey);
     const reply = await connection.request(subject, body, { timeout: 5000, headers: requestHeaders });
     return { code: reply.headers?.get('Nats-Service-Error') || 'ok', text: reply.string() };
   }
@@ -91,20 +91,20 @@ describe('fuzzing a running KMS', () => {
       minion_id: 'web1',
       items: [{ context, enc: sealed[0] as Value }],
     });
-    await assertRefusesMutants(rawMerger, kmsOpenForMerger.subject, [master], (token) => {
+    await assertRefusesMutants(rawMerger, kmsDecryptForMerger.subject, [master], (token) => {
       return { ...open(token), items: [{ context, enc: toPlain(sealed[0] as Value) }] };
     });
-    const [opened] = (await merger.request(kmsOpenForMerger, open(master), call())).items;
+    const [opened] = (await merger.request(kmsDecryptForMerger, open(master), call())).items;
     assert.ok(opened?.ok && opened.result === SECRET);
 
     const reveal = (grant: string) => ({ grant, context, enc: toPlain(sealed[0] as Value) });
     const revealRequest = { context, enc: sealed[0] as Value };
-    const { grant: validGrant } = await kms.withAdminGrant(kmsOpenForApi, revealRequest);
+    const { grant: validGrant } = await kms.withAdminGrant(kmsRevealSecret, revealRequest);
     const otherRequest = { ...revealRequest, context: { ...context, name: `${context.name}x` } };
-    const { grant: otherGrant } = await kms.withAdminGrant(kmsOpenForApi, otherRequest);
-    await assertRefusesMutants(rawApi, kmsOpenForApi.subject, [validGrant, otherGrant], reveal);
+    const { grant: otherGrant } = await kms.withAdminGrant(kmsRevealSecret, otherRequest);
+    await assertRefusesMutants(rawApi, kmsRevealSecret.subject, [validGrant, otherGrant], reveal);
     const revealed = await api.request(
-      kmsOpenForApi,
+      kmsRevealSecret,
       { ...reveal(validGrant), enc: sealed[0] as Value },
       call(),
     );
@@ -117,12 +117,12 @@ describe('fuzzing a running KMS', () => {
     await assertRefusesMutants(rawApi, kmsEnroll.subject, [oneTimeToken], (token) => ({ token }));
     const { token: service } = await api.request(kmsEnroll, { token: oneTimeToken }, call());
 
-    const taskRequest = await kms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
-    const task = await api.request(kmsIssueTask, taskRequest, call());
-    await assertRefusesMutants(rawApi, kmsRenewWorkload.subject, [service, task.token], (token) => ({
+    const taskRequest = await kms.withAdminGrant(kmsIssueTaskToken, { task: 't1', template: 'deploy' });
+    const task = await api.request(kmsIssueTaskToken, taskRequest, call());
+    await assertRefusesMutants(rawApi, kmsRenewWorkloadToken.subject, [service, task.token], (token) => ({
       token,
     }));
-    assert.match((await api.request(kmsRenewWorkload, { token: service }, call())).token, /^eyJ/u);
+    assert.match((await api.request(kmsRenewWorkloadToken, { token: service }, call())).token, /^eyJ/u);
   });
 
   test('answers each item in a batch separately, and decrypts only the genuine ones', async () => {
@@ -132,7 +132,7 @@ describe('fuzzing a running KMS', () => {
       const items = values.map((enc) => ({ context, enc }));
       return (
         await merger.request(
-          kmsOpenForMerger,
+          kmsDecryptForMerger,
           { token: master, master: 'm1', minion_id: 'web1', items },
           call(),
         )
@@ -146,7 +146,7 @@ describe('fuzzing a running KMS', () => {
           if (small.length === 0) return;
           const values = small.map((text) => parseValue(text));
           const body = `{"items":[${small.map((text) => `{"context":${contextText},"enc":${text}}`).join(',')}]}`;
-          const checked = await sendRaw(rawApi, kmsCheck.subject, body);
+          const checked = await sendRaw(rawApi, kmsCheckDecryptable.subject, body);
           assert.equal(checked.code, 'ok', checked.text);
           assertNoSecretIn(checked.text, [SECRET]);
           const opened = await open(values);
@@ -181,7 +181,7 @@ describe('fuzzing a running KMS', () => {
     const codes = ['ok', 'bad_request', 'unauthorized', 'too_large'];
     await fc.assert(
       fc.asyncProperty(mutant, async (text) => {
-        const reply = await sendRaw(rawMerger, kmsOpenForMerger.subject, text);
+        const reply = await sendRaw(rawMerger, kmsDecryptForMerger.subject, text);
         assert.ok(codes.includes(reply.code), `${reply.code}: ${reply.text}`);
         assertNoSecretIn(reply.text, [SECRET, master]);
       }),

@@ -16,21 +16,25 @@ import { arbitraryJson, assertMutantsRefused, getFuzzOptions } from '@colonnade/
 import { fc } from '@colonnade/test-support/property';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { openTokenRegistry } from '../src/api-tokens.ts';
-import { createGrants, type Grants } from '../src/grants.ts';
-import { createMasterTokens, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';
-import { openRevocations, openUsedGrants, type Revocations } from '../src/spent-tokens.ts';
-import { createSigningKeys } from '../src/workloads/signing-keys.ts';
-import { createWorkloadTokens, openPendingEnrollments } from '../src/workloads/tokens.ts';
+import { createGrantVerifier, type GrantVerifier } from '../src/grants.ts';
+import { createMasterTokenService, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';
+import {
+  openFolderUsedGrantTracker,
+  openRevocationStore,
+  type RevocationStore,
+} from '../src/spent-tokens.ts';
+import { createSigningKeyProvider } from '../src/workloads/signing-keys.ts';
+import { createWorkloadTokenService, openPendingEnrollmentStore } from '../src/workloads/tokens.ts';
 import { makeApiToken } from './support.ts';
 
 const nowS = () => 1_800_000_000;
 let dir: TempDir;
 let identity: IdentityKeys;
-let revocations: Revocations;
+let revocations: RevocationStore;
 before(async () => {
   dir = await tempDir('fuzz');
   identity = await loadIdentityKeys(createFolderState(dir.path));
-  revocations = await openRevocations(createFolderState(dir.path), nowS);
+  revocations = await openRevocationStore(createFolderState(dir.path), nowS);
 });
 after(() => dir[Symbol.asyncDispose]());
 
@@ -62,7 +66,7 @@ function changedClaims(claims: Readonly<Record<string, unknown>>) {
 
 describe('master tokens', () => {
   test('refuses mutated tokens', async () => {
-    const tokens = createMasterTokens(identity, revocations, nowS, () => assert.fail());
+    const tokens = createMasterTokenService(identity, revocations, nowS, () => assert.fail());
     const genuine = await Promise.all(
       ['m1', 'm1', 'm2'].map(async (master) => (await tokens.issue(master, 60)).token),
     );
@@ -84,7 +88,7 @@ describe('master tokens', () => {
     const sign = (data: Buffer) => signBytes(null, data, identity.active.privateKey);
     await fc.assert(
       fc.asyncProperty(changedClaims(claims), async ({ text, says }) => {
-        const tokens = createMasterTokens(identity, revocations, nowS, () => assert.fail());
+        const tokens = createMasterTokenService(identity, revocations, nowS, () => assert.fail());
         const token = signByHand(header, text, sign);
         const outcome = await tokens.verify(token, 'm1').catch((error: ColonnadeError) => error);
         if (outcome instanceof Error)
@@ -104,7 +108,7 @@ describe('grants for every action', () => {
   const RESOURCE = 'root:root:base:db';
   const api = makeApiToken();
   const key = deriveGrantKey(api.token);
-  let grants: Grants;
+  let grants: GrantVerifier;
   before(async () => {
     const tokenRegistry = await openTokenRegistry(createFolderState(dir.path));
     await tokenRegistry.put({
@@ -115,7 +119,7 @@ describe('grants for every action', () => {
       expires_at_ms: null,
       origin: 'api',
     });
-    grants = createGrants(tokenRegistry, openUsedGrants(dir.path), nowS);
+    grants = createGrantVerifier(tokenRegistry, openFolderUsedGrantTracker(dir.path), nowS);
   });
   const buildClaims = (act: string) => {
     const purpose = { aud: GRANT_AUDIENCE, sub: 'alice', act, res: RESOURCE, jti: randomUUID() };
@@ -172,7 +176,12 @@ describe('workload identities', () => {
     });
     const issuer = 'https://colonnade.example';
     const now = () => Math.floor(Date.now() / 1000);
-    const tokens = createWorkloadTokens({ keys: createSigningKeys(keyring), issuer, revocations, nowS: now });
+    const tokens = createWorkloadTokenService({
+      keys: createSigningKeyProvider(keyring),
+      issuer,
+      revocations,
+      nowS: now,
+    });
     const workloads: Workload[] = [
       { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' },
       { kind: 'minion', master: 'm1', minion: 'web-1' },
@@ -195,7 +204,7 @@ describe('workload identities', () => {
 
 describe('one-time tokens', () => {
   test('refuses mutated tokens without using up the original, which works once', async () => {
-    const enrollments = await openPendingEnrollments(createFolderState(dir.path), Date.now);
+    const enrollments = await openPendingEnrollmentStore(createFolderState(dir.path), Date.now);
     const workloads: Workload[] = [
       { kind: 'master', master: 'm1' },
       { kind: 'service', service: 'shop' },

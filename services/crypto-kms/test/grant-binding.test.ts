@@ -9,21 +9,21 @@ import {
   type GrantedEndpoint,
   kmsCreateAuthority,
   kmsCreateEnrollment,
-  kmsDeleteReader,
+  kmsDeleteGrantKey,
   kmsDestroyKey,
-  kmsIssueMaster,
-  kmsIssueTask,
-  kmsOpenForApi,
-  kmsPermitDelivery,
-  kmsPutReader,
-  kmsReseal,
+  kmsIssueMasterToken,
+  kmsIssueTaskToken,
+  kmsPermitTaskTokenDelivery,
+  kmsRegisterGrantKey,
+  kmsResealMovedSecrets,
+  kmsRevealSecret,
   kmsRevokeIdentity,
   kmsRotateAuthority,
   kmsRotateKey,
   kmsSetMinVersion,
-  kmsTradeToken,
+  kmsTradeTokenForSignIn,
   kmsUndestroyKey,
-  kmsVerifyForApi,
+  kmsVerifySuppliedCiphertext,
   rootTarget,
 } from '@colonnade/contracts';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
@@ -45,10 +45,10 @@ const versionChanges = [{ name: 'identity' }, { version: 2 }];
 
 /** A request for each endpoint, plus other values that an attacker might try with its grant. Every field is covered. */
 const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, readonly object[]])[] = [
-  [kmsOpenForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
-  [kmsVerifyForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
+  [kmsRevealSecret, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
+  [kmsVerifySuppliedCiphertext, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
   [
-    kmsReseal,
+    kmsResealMovedSecrets,
     { items: [{ from: context, to: other, enc: 'a' }] },
     [
       { items: [{ from: context, to: { ...other, name: 'z' }, enc: 'a' }] },
@@ -56,14 +56,14 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
       { items: [{ from: context, to: other, enc: 'b' }] },
     ],
   ],
-  [kmsIssueMaster, { master: 'm1', lifetime_s: 600 }, [{ master: 'm2' }, { lifetime_s: 601 }]],
+  [kmsIssueMasterToken, { master: 'm1', lifetime_s: 600 }, [{ master: 'm2' }, { lifetime_s: 601 }]],
   [
     kmsRevokeIdentity,
     { jti: 'x'.repeat(16), unless_enrolled: true },
     [{ jti: 'y'.repeat(16) }, { unless_enrolled: undefined }],
   ],
   [
-    kmsPutReader,
+    kmsRegisterGrantKey,
     reader,
     [
       { token_id: 'b'.repeat(16) },
@@ -75,9 +75,9 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
       { expires_at_ms: null },
     ],
   ],
-  [kmsDeleteReader, { token_id: 'a'.repeat(16) }, [{ token_id: 'b'.repeat(16) }]],
+  [kmsDeleteGrantKey, { token_id: 'a'.repeat(16) }, [{ token_id: 'b'.repeat(16) }]],
   [
-    kmsTradeToken,
+    kmsTradeTokenForSignIn,
     { token_id: 'a'.repeat(32), grant_key_hex: '0'.repeat(64) },
     [{ token_id: 'b'.repeat(32) }, { grant_key_hex: '1'.repeat(64) }],
   ],
@@ -92,11 +92,11 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   ],
   [kmsRotateAuthority, { name: 'internal', step: 1 }, [{ name: 'other' }, { step: 2 }]],
   [
-    kmsPermitDelivery,
+    kmsPermitTaskTokenDelivery,
     { task: 't1', template: 'deploy', algorithm: 'ES256' },
     [{ task: 't2' }, { template: 'other' }, { algorithm: 'EdDSA' }],
   ],
-  [kmsIssueTask, { task: 't1', template: 'deploy' }, [{ task: 't2' }, { template: 'other' }]],
+  [kmsIssueTaskToken, { task: 't1', template: 'deploy' }, [{ task: 't2' }, { template: 'other' }]],
   [
     kmsCreateEnrollment,
     { workload, sid: randomUUID(), lifetime_s: 60 },

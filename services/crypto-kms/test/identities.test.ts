@@ -9,12 +9,12 @@ import {
   BRIDGE_AUDIENCE,
   deriveGrantKey,
   IDENTITY_ISSUER,
-  kmsDeleteReader,
-  kmsIssueMaster,
+  kmsDecryptForMerger,
+  kmsDeleteGrantKey,
+  kmsIssueMasterToken,
   kmsJwks,
   kmsMac,
-  kmsOpenForMerger,
-  kmsPutReader,
+  kmsRegisterGrantKey,
   kmsRevokeIdentity,
   rootTarget,
 } from '@colonnade/contracts';
@@ -44,7 +44,11 @@ before(async () => {
 after(() => kms[Symbol.asyncDispose]());
 
 const issue = async (master: string) =>
-  api.request(kmsIssueMaster, await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 600 }), call());
+  api.request(
+    kmsIssueMasterToken,
+    await kms.withAdminGrant(kmsIssueMasterToken, { master, lifetime_s: 600 }),
+    call(),
+  );
 const revoke = async (jti: string) =>
   api.request(kmsRevokeIdentity, await kms.withAdminGrant(kmsRevokeIdentity, { jti }), call());
 
@@ -58,7 +62,7 @@ async function openWith(token: string, master = 'm1'): Promise<string> {
   };
   const request = { token, master, minion_id: 'web1', items: [{ context, enc: 'not sealed' }] };
   try {
-    await merger.request(kmsOpenForMerger, request, call());
+    await merger.request(kmsDecryptForMerger, request, call());
     return 'let in';
   } catch (error) {
     return (error as { code: string }).code;
@@ -74,7 +78,7 @@ async function putReader(rights: ('reveal' | 'admin')[], sub: string, expiresAtM
     grant_key_hex: deriveGrantKey(reader.token).toString('hex'),
     expires_at_ms: expiresAtMs,
   };
-  await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, message), call());
+  await api.request(kmsRegisterGrantKey, await kms.withAdminGrant(kmsRegisterGrantKey, message), call());
   return { ...reader, sub, message };
 }
 
@@ -113,17 +117,20 @@ describe('master tokens', () => {
   test('can be issued or revoked only with an admin grant for that exact request', async () => {
     const issueMessage = { master: 'm1', lifetime_s: 600 };
     const request = async ({ grant }: { grant: string }) =>
-      api.request(kmsIssueMaster, { grant, ...issueMessage }, call());
+      api.request(kmsIssueMasterToken, { grant, ...issueMessage }, call());
     const jti = randomUUID();
     const revokeRequest = await kms.withAdminGrant(kmsRevokeIdentity, { jti });
     await assertRejectsWithCode(
-      request(await kms.withAdminGrant(kmsIssueMaster, { ...issueMessage, master: 'm2' })),
+      request(await kms.withAdminGrant(kmsIssueMasterToken, { ...issueMessage, master: 'm2' })),
       'unauthorized',
     );
     await assertRejectsWithCode(request(revokeRequest), 'unauthorized');
     await assertRejectsWithCode(request({ grant: 'not a grant' }), 'unauthorized');
     const reader = await putReader(['reveal'], 'alice');
-    await assertRejectsWithCode(request(await withGrant(reader, kmsIssueMaster, issueMessage)), 'forbidden');
+    await assertRejectsWithCode(
+      request(await withGrant(reader, kmsIssueMasterToken, issueMessage)),
+      'forbidden',
+    );
     await assertRejectsWithCode(
       api.request(kmsRevokeIdentity, { ...revokeRequest, jti: randomUUID() }, call()),
       'unauthorized',
@@ -160,10 +167,14 @@ describe('readers', () => {
     const bob = await putReader(['admin'], 'bob');
     const request = { master: 'm3', lifetime_s: 60 };
     const use = async () =>
-      api.request(kmsIssueMaster, await withGrant(bob, kmsIssueMaster, request), call());
+      api.request(kmsIssueMasterToken, await withGrant(bob, kmsIssueMasterToken, request), call());
     for (let i = 0; i < 4; i += 1) await use();
     const remove = async () =>
-      api.request(kmsDeleteReader, await kms.withAdminGrant(kmsDeleteReader, { token_id: bob.id }), call());
+      api.request(
+        kmsDeleteGrantKey,
+        await kms.withAdminGrant(kmsDeleteGrantKey, { token_id: bob.id }),
+        call(),
+      );
     assert.equal((await remove()).deleted, true);
     assert.equal((await remove()).deleted, false);
     for (let i = 0; i < 4; i += 1) await assertRejectsWithCode(use(), 'unauthorized');
@@ -171,15 +182,19 @@ describe('readers', () => {
 
   test('cannot be registered by a non-admin or taken over with another key', async () => {
     const carol = await putReader(['reveal'], 'carol');
-    await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, carol.message), call());
+    await api.request(
+      kmsRegisterGrantKey,
+      await kms.withAdminGrant(kmsRegisterGrantKey, carol.message),
+      call(),
+    );
     const stolen = { ...carol.message, grant_key_hex: randomBytes(32).toString('hex') };
     await assertRejectsWithCode(
-      api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, stolen), call()),
+      api.request(kmsRegisterGrantKey, await kms.withAdminGrant(kmsRegisterGrantKey, stolen), call()),
       'conflict',
     );
     const escalated = { ...carol.message, rights: ['admin' as const] };
     await assertRejectsWithCode(
-      api.request(kmsPutReader, await withGrant(carol, kmsPutReader, escalated), call()),
+      api.request(kmsRegisterGrantKey, await withGrant(carol, kmsRegisterGrantKey, escalated), call()),
       'forbidden',
     );
   });
@@ -202,13 +217,13 @@ test('a deleted bootstrap token stays deleted after a restart, but a new one is 
   const use = async () => {
     const request = { master: 'm1', lifetime_s: 60 };
     const holder = { token: second.token, sub: BOOTSTRAP_SUB };
-    return api.request(kmsIssueMaster, await withGrant(holder, kmsIssueMaster, request), call());
+    return api.request(kmsIssueMasterToken, await withGrant(holder, kmsIssueMasterToken, request), call());
   };
   await assertRejectsWithCode(use(), 'unauthorized');
   await (await start())[Symbol.asyncDispose]();
   await use();
-  const request = await kms.withAdminGrant(kmsDeleteReader, { token_id: second.id });
-  assert.equal((await api.request(kmsDeleteReader, request, call())).deleted, true);
+  const request = await kms.withAdminGrant(kmsDeleteGrantKey, { token_id: second.id });
+  assert.equal((await api.request(kmsDeleteGrantKey, request, call())).deleted, true);
   await (await start())[Symbol.asyncDispose]();
   await assertRejectsWithCode(use(), 'unauthorized');
 });
@@ -218,15 +233,15 @@ test('the bootstrap token is restored when no other admin is left', async () => 
   const first = await isolatedKms.start();
   const isolatedApi = await isolatedKms.bus.connectAs('pillar-api');
   await isolatedApi.request(
-    kmsDeleteReader,
-    await isolatedKms.withAdminGrant(kmsDeleteReader, { token_id: isolatedKms.admin.id }),
+    kmsDeleteGrantKey,
+    await isolatedKms.withAdminGrant(kmsDeleteGrantKey, { token_id: isolatedKms.admin.id }),
     call(),
   );
   const use = async () => {
     const request = { master: 'm1', lifetime_s: 60 };
     return isolatedApi.request(
-      kmsIssueMaster,
-      await isolatedKms.withAdminGrant(kmsIssueMaster, request),
+      kmsIssueMasterToken,
+      await isolatedKms.withAdminGrant(kmsIssueMasterToken, request),
       call(),
     );
   };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { kmsListKeys, kmsSeal, rootTarget } from '@colonnade/contracts';
-import { KEY_USES_PER_BYTE, MAX_KEY_USES } from '@colonnade/keyring';
+import { KEY_USES_PER_COUNTER_BYTE, MAX_KEY_USES } from '@colonnade/keyring';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { call, prepareKms } from './support.ts';
 
@@ -12,7 +12,7 @@ const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
  * Just above the size of the first block of uses that a replica claims, so that only the second block triggers the
  * warning.
  */
-const WARN_AT = KEY_USES_PER_BYTE + 1;
+const WARN_AT = KEY_USES_PER_COUNTER_BYTE + 1;
 const BATCH = 100;
 
 test('warns about a heavily used key well before its limit, and exposes the count as a metric', async () => {
@@ -35,10 +35,16 @@ test('warns about a heavily used key well before its limit, and exposes the coun
       .filter(({ msg }) => msg.includes('approaching its encryption limit'));
 
   await seal();
-  await waitFor('the first block in the metric', async () => (await readGauge()) === KEY_USES_PER_BYTE);
+  await waitFor(
+    'the first block in the metric',
+    async () => (await readGauge()) === KEY_USES_PER_COUNTER_BYTE,
+  );
   assert.deepEqual(listWarnings(), []);
-  for (let done = BATCH; done <= KEY_USES_PER_BYTE; done += BATCH) await seal();
-  await waitFor('the second block in the metric', async () => (await readGauge()) === 2 * KEY_USES_PER_BYTE);
+  for (let done = BATCH; done <= KEY_USES_PER_COUNTER_BYTE; done += BATCH) await seal();
+  await waitFor(
+    'the second block in the metric',
+    async () => (await readGauge()) === 2 * KEY_USES_PER_COUNTER_BYTE,
+  );
   const [warning] = await waitFor('the warning', () =>
     listWarnings().length > 0 ? listWarnings() : undefined,
   );
@@ -49,6 +55,6 @@ test('warns about a heavily used key well before its limit, and exposes the coun
   // The key list reports the same count.
   const { keys } = await api.request(kmsListKeys, {}, call());
   const pillars = keys.find(({ name }) => name === 'pillars');
-  assert.equal(pillars?.versions[0]?.encryptions, 2 * KEY_USES_PER_BYTE);
+  assert.equal(pillars?.versions[0]?.encryptions, 2 * KEY_USES_PER_COUNTER_BYTE);
   assert.equal(listWarnings().length, 1);
 });

@@ -6,10 +6,10 @@ import {
   type Enc,
   encodeTree,
   kmsDestroyKey,
-  kmsIssueTask,
+  kmsIssueTaskToken,
   kmsJwks,
   kmsListKeys,
-  kmsOpenForApi,
+  kmsRevealSecret,
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
@@ -43,8 +43,8 @@ async function seal(): Promise<Enc> {
 }
 
 async function open(enc: Enc): Promise<unknown> {
-  const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
-  return (await api.request(kmsOpenForApi, request, call())).value;
+  const request = await kms.withAdminGrant(kmsRevealSecret, { context, enc: encodeTree(zEnc, enc) });
+  return (await api.request(kmsRevealSecret, request, call())).value;
 }
 
 const rotate = async (name = 'pillars') =>
@@ -180,8 +180,8 @@ test('the identity key is listed, can be rotated manually, and is published befo
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const countPublished = async () => (await api.request(kmsJwks, {}, call())).keys.length;
   const getSignerKid = async (task: string) => {
-    const request = await kms.withAdminGrant(kmsIssueTask, { task, template: 'deploy' });
-    return decodeProtectedHeader((await api.request(kmsIssueTask, request, call())).token).kid;
+    const request = await kms.withAdminGrant(kmsIssueTaskToken, { task, template: 'deploy' });
+    return decodeProtectedHeader((await api.request(kmsIssueTaskToken, request, call())).token).kid;
   };
   assert.deepEqual(
     (await listVersions('identity')).map(({ kid, state }) => `${kid} ${state}`),

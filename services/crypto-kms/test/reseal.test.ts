@@ -4,17 +4,17 @@ import type { Bus } from '@colonnade/bus';
 import {
   BOOTSTRAP_SUB,
   collectionTarget,
-  computeGrantResource,
+  computeGrantRequestDigest,
+  type DecryptContext,
   deriveGrantKey,
   encodeText,
   encodeTree,
-  kmsCheck,
-  kmsOpenForApi,
-  kmsPutReader,
-  kmsReseal,
+  kmsCheckDecryptable,
+  kmsRegisterGrantKey,
+  kmsResealMovedSecrets,
+  kmsRevealSecret,
   kmsSeal,
   minionTarget,
-  type OpenContext,
   pillarAad,
   type ResolvedTarget,
   rootTarget,
@@ -42,13 +42,13 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-const buildContext = (target: ResolvedTarget, name: string): OpenContext => ({
+const buildContext = (target: ResolvedTarget, name: string): DecryptContext => ({
   tgt_type: target.tgtType,
   tgt_id: target.tgtId,
   pillarenv: target.pillarenv,
   name,
 });
-const buildAad = (context: OpenContext) =>
+const buildAad = (context: DecryptContext) =>
   pillarAad({
     tgtType: context.tgt_type,
     tgtId: context.tgt_id,
@@ -61,23 +61,24 @@ const minionContext = buildContext(minionTarget('web1', 'm1'), 'db');
 const base = buildContext(rootTarget, 'db');
 const shared = buildContext(collectionTarget('c1', 'alice'), 'db');
 
-async function seal(context: OpenContext, value: Value): Promise<Value> {
+async function seal(context: DecryptContext, value: Value): Promise<Value> {
   const { items } = await api.request(kmsSeal, { items: [{ context, value }] }, call());
   assert.ok(items[0]?.ok, JSON.stringify(items));
   return encodeTree(zEnc, items[0].result);
 }
 
-async function reveal(context: OpenContext, enc: Value): Promise<Value> {
-  return (await api.request(kmsOpenForApi, await kms.withAdminGrant(kmsOpenForApi, { context, enc }), call()))
-    .value;
+async function reveal(context: DecryptContext, enc: Value): Promise<Value> {
+  return (
+    await api.request(kmsRevealSecret, await kms.withAdminGrant(kmsRevealSecret, { context, enc }), call())
+  ).value;
 }
 
-type Move = { from: OpenContext; to: OpenContext; enc: Value };
+type Move = { from: DecryptContext; to: DecryptContext; enc: Value };
 
 async function reseal(items: Move[], overrides: { grantFor?: Move[]; token?: string; sub?: string } = {}) {
   const { grantFor = items, token = kms.admin.token, sub = BOOTSTRAP_SUB } = overrides;
-  const { grant } = await withGrant({ token, sub }, kmsReseal, { items: grantFor });
-  return (await api.request(kmsReseal, { grant, items }, call())).items;
+  const { grant } = await withGrant({ token, sub }, kmsResealMovedSecrets, { items: grantFor });
+  return (await api.request(kmsResealMovedSecrets, { grant, items }, call())).items;
 }
 
 const listRecords = async (verb: string, failed = false) =>
@@ -107,7 +108,7 @@ test('a stolen pillar-api credential moves nothing without a grant for that exac
   const enc = await seal(minionContext, SECRET);
   const move = { from: minionContext, to: base, enc };
   await assertRejectsWithCode(
-    api.request(kmsReseal, { grant: 'x.y.z', items: [move] }, call()),
+    api.request(kmsResealMovedSecrets, { grant: 'x.y.z', items: [move] }, call()),
     'unauthorized',
   );
   const others = {
@@ -118,15 +119,15 @@ test('a stolen pillar-api credential moves nothing without a grant for that exac
   };
   for (const [label, grantFor] of Object.entries(others))
     await assert.rejects(reseal([move], { grantFor }), { code: 'unauthorized' }, label);
-  const res = computeGrantResource(kmsReseal, { items: [move] });
+  const res = computeGrantRequestDigest(kmsResealMovedSecrets, { items: [move] });
   const revealGrant = await signGrant(kms.admin.token, { sub: BOOTSTRAP_SUB, act: 'reveal', res });
   await assertRejectsWithCode(
-    api.request(kmsReseal, { grant: revealGrant, items: [move] }, call()),
+    api.request(kmsResealMovedSecrets, { grant: revealGrant, items: [move] }, call()),
     'unauthorized',
   );
-  const request = await kms.withAdminGrant(kmsReseal, { items: [move] });
-  await api.request(kmsReseal, request, call());
-  await assertRejectsWithCode(api.request(kmsReseal, request, call()), 'unauthorized');
+  const request = await kms.withAdminGrant(kmsResealMovedSecrets, { items: [move] });
+  await api.request(kmsResealMovedSecrets, request, call());
+  await assertRejectsWithCode(api.request(kmsResealMovedSecrets, request, call()), 'unauthorized');
   assert.ok((await listRecords('reseal', true)).length >= 7);
 });
 
@@ -134,7 +135,7 @@ test('a user who may not read secrets cannot move them, even as an admin', async
   const { token, id } = makeApiToken();
   const grant_key_hex = deriveGrantKey(token).toString('hex');
   const reader = { token_id: id, sub: 'ann', rights: ['admin' as const], grant_key_hex, expires_at_ms: null };
-  await api.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, reader), call());
+  await api.request(kmsRegisterGrantKey, await kms.withAdminGrant(kmsRegisterGrantKey, reader), call());
   const move = { from: minionContext, to: base, enc: await seal(minionContext, SECRET) };
   await assertRejectsWithCode(reseal([move], { token, sub: 'ann' }), 'forbidden');
 });
@@ -168,7 +169,7 @@ test('a check reports whether each stored value decrypts in its context, without
     { context: minionContext, enc: old },
     { context: minionContext, enc: 'plain' },
   ];
-  const reply = await api.request(kmsCheck, { items }, call());
+  const reply = await api.request(kmsCheckDecryptable, { items }, call());
   assert.deepEqual(
     reply.items.map((item) => (item.ok ? { ...item.result } : item.error.code)),
     [{}, 'decrypt_failed', 'kid_unknown', 'value_invalid'],

@@ -5,15 +5,15 @@ import type { Bus } from '@colonnade/bus';
 import {
   BOOTSTRAP_SUB,
   collectionTarget,
+  type DecryptContext,
   encodeText,
   encodeTree,
-  kmsIssueMaster,
-  kmsOpenForApi,
-  kmsOpenForMerger,
+  kmsDecryptForMerger,
+  kmsIssueMasterToken,
+  kmsRevealSecret,
   kmsSeal,
-  kmsVerifyForApi,
+  kmsVerifySuppliedCiphertext,
   minionTarget,
-  type OpenContext,
   pillarAad,
   type ResolvedTarget,
   rootTarget,
@@ -38,13 +38,13 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-const buildContext = (target: ResolvedTarget, name: string): OpenContext => ({
+const buildContext = (target: ResolvedTarget, name: string): DecryptContext => ({
   tgt_type: target.tgtType,
   tgt_id: target.tgtId,
   pillarenv: target.pillarenv,
   name,
 });
-const buildAad = (context: OpenContext) =>
+const buildAad = (context: DecryptContext) =>
   pillarAad({
     tgtType: context.tgt_type,
     tgtId: context.tgt_id,
@@ -53,11 +53,11 @@ const buildAad = (context: OpenContext) =>
   });
 
 async function issueToken(master: string): Promise<string> {
-  const request = await kms.withAdminGrant(kmsIssueMaster, { master, lifetime_s: 3600 });
-  return (await api.request(kmsIssueMaster, request, call())).token;
+  const request = await kms.withAdminGrant(kmsIssueMasterToken, { master, lifetime_s: 3600 });
+  return (await api.request(kmsIssueMasterToken, request, call())).token;
 }
 
-async function seal(context: OpenContext, value: Value): Promise<Value> {
+async function seal(context: DecryptContext, value: Value): Promise<Value> {
   const { items } = await api.request(kmsSeal, { items: [{ context, value }] }, call());
   const [item] = items;
   assert.ok(item?.ok, JSON.stringify(item));
@@ -65,11 +65,11 @@ async function seal(context: OpenContext, value: Value): Promise<Value> {
 }
 
 async function open(
-  items: { context: OpenContext; enc: Value }[],
+  items: { context: DecryptContext; enc: Value }[],
   overrides: { token?: string; master?: string; minion_id?: string } = {},
 ) {
   const request = { token, master: 'm1', minion_id: 'web1', items, ...overrides };
-  return (await merger.request(kmsOpenForMerger, request, call())).items.map((item) =>
+  return (await merger.request(kmsDecryptForMerger, request, call())).items.map((item) =>
     item.ok ? item.result : item.error.code,
   );
 }
@@ -97,7 +97,7 @@ test('decrypts a value for a merge of its own master and minion', async () => {
 test('each bad item in a batch gets its own error, and the good ones decrypt', async () => {
   const enc = (await seal(minionContext, SECRET)) as { $enc: { [key: string]: Value } };
   const change = (fields: { [key: string]: Value }) => ({ $enc: { ...enc.$enc, ...fields } });
-  const template: OpenContext = {
+  const template: DecryptContext = {
     tgt_type: 'task_tpl',
     tgt_id: 't1',
     pillarenv: 'task_tpl:t1;user:alice',
@@ -158,7 +158,7 @@ test("trusts the master's token rather than what the request claims", async () =
 
 describe('encryption rejects bad items individually', () => {
   const deep = Array.from({ length: 40 }).reduce<Value>((inner) => [inner], null);
-  const table: [string, OpenContext, Value, string][] = [
+  const table: [string, DecryptContext, Value, string][] = [
     ['a root pillar outside a plain environment', { ...base, pillarenv: 'task:prod' }, 1n, 'bad_request'],
     ['another tgt_id for root', { ...base, tgt_id: 'x' }, 1n, 'bad_request'],
     ['a minion that is not in its pillarenv', { ...minionContext, tgt_id: 'web2' }, 1n, 'bad_request'],
@@ -209,8 +209,8 @@ describe('reveal', () => {
   test('needs a grant for exactly this pillar, and is audited', async () => {
     const enc = await seal(minionContext, SECRET);
     const before = (await listRecords('reveal')).length;
-    const request = await kms.withAdminGrant(kmsOpenForApi, { context: minionContext, enc });
-    const { value } = await api.request(kmsOpenForApi, request, call());
+    const request = await kms.withAdminGrant(kmsRevealSecret, { context: minionContext, enc });
+    const { value } = await api.request(kmsRevealSecret, request, call());
     assert.ok(valuesEqual(value, SECRET));
     const records = (await listRecords('reveal')).slice(before);
     assert.equal(records.length, 1);
@@ -230,25 +230,28 @@ describe('reveal', () => {
   test('a grant works once, and for nothing else', async () => {
     const enc = await seal(minionContext, SECRET);
     const request = { context: minionContext, enc };
-    const grantedRequest = await kms.withAdminGrant(kmsOpenForApi, request);
-    await api.request(kmsOpenForApi, grantedRequest, call());
-    await assertRejectsWithCode(api.request(kmsOpenForApi, grantedRequest, call()), 'unauthorized');
+    const grantedRequest = await kms.withAdminGrant(kmsRevealSecret, request);
+    await api.request(kmsRevealSecret, grantedRequest, call());
+    await assertRejectsWithCode(api.request(kmsRevealSecret, grantedRequest, call()), 'unauthorized');
     for (const { grant } of [
-      await kms.withAdminGrant(kmsOpenForApi, { ...request, context: base }),
-      await kms.withAdminGrant(kmsOpenForApi, { ...request, enc: await seal(minionContext, SECRET) }),
-      await kms.withAdminGrant(kmsVerifyForApi, request),
-      await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
+      await kms.withAdminGrant(kmsRevealSecret, { ...request, context: base }),
+      await kms.withAdminGrant(kmsRevealSecret, { ...request, enc: await seal(minionContext, SECRET) }),
+      await kms.withAdminGrant(kmsVerifySuppliedCiphertext, request),
+      await kms.withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 60 }),
     ])
-      await assertRejectsWithCode(api.request(kmsOpenForApi, { ...request, grant }, call()), 'unauthorized');
+      await assertRejectsWithCode(
+        api.request(kmsRevealSecret, { ...request, grant }, call()),
+        'unauthorized',
+      );
     assert.ok((await listRecords('reveal', true)).length >= 5);
   });
 
   test('verify reports whether a value decrypts, without revealing it', async () => {
     const enc = await seal(minionContext, SECRET);
-    const verify = async (context: OpenContext, value: Value) =>
+    const verify = async (context: DecryptContext, value: Value) =>
       api.request(
-        kmsVerifyForApi,
-        await kms.withAdminGrant(kmsVerifyForApi, { context, enc: value }),
+        kmsVerifySuppliedCiphertext,
+        await kms.withAdminGrant(kmsVerifySuppliedCiphertext, { context, enc: value }),
         call(),
       );
     assert.deepEqual({ ...(await verify(minionContext, enc)) }, {});
@@ -260,11 +263,11 @@ describe('reveal', () => {
   });
 
   test('decrypts a legacy record with a different form of tgt_id', async () => {
-    const old: OpenContext = { ...minionContext, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
+    const old: DecryptContext = { ...minionContext, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
     const kek = { kid: 'core-kek-v1', key: createSecretKey(KEK_B64, 'base64') };
     const enc = encodeTree(zEnc, sealValue({ active: () => kek }, buildAad(old), SECRET));
-    const request = await kms.withAdminGrant(kmsOpenForApi, { context: old, enc });
-    assert.ok(valuesEqual((await api.request(kmsOpenForApi, request, call())).value, SECRET));
+    const request = await kms.withAdminGrant(kmsRevealSecret, { context: old, enc });
+    assert.ok(valuesEqual((await api.request(kmsRevealSecret, request, call())).value, SECRET));
     for (const value of await open([{ context: old, enc }])) assert.ok(valuesEqual(value, SECRET));
     assert.deepEqual(await open([{ context: { ...old, tgt_id: 'a:b' }, enc }]), ['kms_refused']);
   });

@@ -5,11 +5,11 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import {
-  kmsIssueMaster,
-  kmsOpenForApi,
-  kmsOpenForMerger,
+  kmsDecryptForMerger,
+  kmsIssueMasterToken,
+  kmsRevealSecret,
   kmsSeal,
-  kmsVerifyForApi,
+  kmsVerifySuppliedCiphertext,
   rootTarget,
 } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -39,21 +39,24 @@ describe('without a KEK the service runs', () => {
     assert.equal(sealed.items[0].error.code, 'key_not_configured');
     assert.match(sealed.items[0].error.message, /^PillarEncryptionKeyNotConfigured: /u);
     const { token } = await api.request(
-      kmsIssueMaster,
-      await kms.withAdminGrant(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
+      kmsIssueMasterToken,
+      await kms.withAdminGrant(kmsIssueMasterToken, { master: 'm1', lifetime_s: 60 }),
       call(),
     );
     const opened = await merger.request(
-      kmsOpenForMerger,
+      kmsDecryptForMerger,
       { token, master: 'm1', minion_id: 'a', items: [{ context, enc: {} }] },
       call(),
     );
     assert.ok(opened.items[0]?.ok === false);
     assert.equal(opened.items[0].error.code, 'key_not_configured');
-    const openRequest = await kms.withAdminGrant(kmsOpenForApi, { context, enc: {} });
-    await assertRejectsWithCode(api.request(kmsOpenForApi, openRequest, call()), 'key_not_configured');
-    const verifyRequest = await kms.withAdminGrant(kmsVerifyForApi, { context, enc: {} });
-    await assertRejectsWithCode(api.request(kmsVerifyForApi, verifyRequest, call()), 'key_not_configured');
+    const openRequest = await kms.withAdminGrant(kmsRevealSecret, { context, enc: {} });
+    await assertRejectsWithCode(api.request(kmsRevealSecret, openRequest, call()), 'key_not_configured');
+    const verifyRequest = await kms.withAdminGrant(kmsVerifySuppliedCiphertext, { context, enc: {} });
+    await assertRejectsWithCode(
+      api.request(kmsVerifySuppliedCiphertext, verifyRequest, call()),
+      'key_not_configured',
+    );
   });
 });
 

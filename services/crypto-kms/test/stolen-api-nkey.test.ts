@@ -9,30 +9,30 @@ import {
   encode,
   encodeTree,
   kmsCreateEnrollment,
-  kmsDeleteReader,
+  kmsDecryptForWorkload,
+  kmsDeleteGrantKey,
   kmsDestroyKey,
-  kmsIssueMaster,
-  kmsIssueTask,
-  kmsOpenForApi,
-  kmsOpenForWorkload,
-  kmsPutReader,
-  kmsRenewWorkload,
-  kmsReseal,
+  kmsIssueMasterToken,
+  kmsIssueTaskToken,
+  kmsRegisterGrantKey,
+  kmsRenewWorkloadToken,
+  kmsResealMovedSecrets,
+  kmsRevealSecret,
   kmsRevokeIdentity,
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
   kmsUndestroyKey,
-  kmsVerifyForApi,
+  kmsVerifySuppliedCiphertext,
   type ResolvedTarget,
   type RoleScope,
   rootTarget,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   taskStateSubject,
   taskTarget,
   zEnc,
-  zTaskEntry,
-  zTaskHeartbeat,
+  zTaskBucketHeartbeat,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
@@ -58,9 +58,9 @@ describe('a stolen pillar-api nkey', () => {
     kms = await prepareKms();
     thief = await kms.bus.connectAs('pillar-api');
     // Send heartbeats as pillar-api would, which the attacker can do too.
-    const heartbeat = encode(zTaskHeartbeat, { v: 1, count: 1 });
+    const heartbeat = encode(zTaskBucketHeartbeat, { v: 1, count: 1 });
     heartbeatTimer = setInterval(
-      () => void thief.putEntry(TASK_HEARTBEAT_SUBJECT, heartbeat).catch(() => false),
+      () => void thief.putEntry(TASK_BUCKET_HEARTBEAT_SUBJECT, heartbeat).catch(() => false),
       200,
     );
     await kms.start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') });
@@ -71,7 +71,7 @@ describe('a stolen pillar-api nkey', () => {
   });
 
   const putTaskState = (task: string, live: boolean) =>
-    thief.putEntry(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms: null }));
+    thief.putEntry(taskStateSubject(task), encode(zTaskLivenessEntry, { v: 1, live, expires_at_ms: null }));
   async function seal(target: ResolvedTarget, name = 's') {
     const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
     const context = { tgt_type, tgt_id, pillarenv, name };
@@ -81,14 +81,14 @@ describe('a stolen pillar-api nkey', () => {
   }
   type Sealed = { context: Awaited<ReturnType<typeof seal>>['context']; enc: Value };
   const revealWith = async (token: string, sub: string, sealed: Sealed) =>
-    (await thief.request(kmsOpenForApi, await withGrant({ token, sub }, kmsOpenForApi, sealed), call()))
+    (await thief.request(kmsRevealSecret, await withGrant({ token, sub }, kmsRevealSecret, sealed), call()))
       .value;
   const issueWith = async (token: string, sub: string, task: string) => {
-    const request = await withGrant({ token, sub }, kmsIssueTask, { task, template: 'deploy' });
-    return (await thief.request(kmsIssueTask, request, call())).token;
+    const request = await withGrant({ token, sub }, kmsIssueTaskToken, { task, template: 'deploy' });
+    return (await thief.request(kmsIssueTaskToken, request, call())).token;
   };
   const openWith = async (token: string, sealed: Sealed) => {
-    const { items } = await thief.request(kmsOpenForWorkload, { token, items: [sealed] }, call());
+    const { items } = await thief.request(kmsDecryptForWorkload, { token, items: [sealed] }, call());
     return items[0]?.ok ? items[0].result : items[0]?.error.code;
   };
   /** Creates a user's API token and has the admin register it. */
@@ -102,7 +102,7 @@ describe('a stolen pillar-api nkey', () => {
       expires_at_ms: null,
       ...(reveal_scopes === undefined ? {} : { reveal_scopes }),
     };
-    await thief.request(kmsPutReader, await kms.withAdminGrant(kmsPutReader, message), call());
+    await thief.request(kmsRegisterGrantKey, await kms.withAdminGrant(kmsRegisterGrantKey, message), call());
     return token;
   }
 
@@ -113,18 +113,23 @@ describe('a stolen pillar-api nkey', () => {
     const reader = { token_id: 'a'.repeat(16), sub: 'eve', rights: ['reveal' as const], expires_at_ms: null };
     for (const grant of ['x', forged]) {
       const attempts = [
-        () => thief.request(kmsOpenForApi, { grant, context, enc }, call()),
-        () => thief.request(kmsVerifyForApi, { grant, context, enc }, call()),
-        () => thief.request(kmsReseal, { grant, items: [{ from: context, to: context, enc }] }, call()),
-        () => thief.request(kmsIssueMaster, { grant, master: 'm1', lifetime_s: 600 }, call()),
+        () => thief.request(kmsRevealSecret, { grant, context, enc }, call()),
+        () => thief.request(kmsVerifySuppliedCiphertext, { grant, context, enc }, call()),
+        () =>
+          thief.request(
+            kmsResealMovedSecrets,
+            { grant, items: [{ from: context, to: context, enc }] },
+            call(),
+          ),
+        () => thief.request(kmsIssueMasterToken, { grant, master: 'm1', lifetime_s: 600 }, call()),
         () => thief.request(kmsRevokeIdentity, { grant, jti: 'x'.repeat(16) }, call()),
-        () => thief.request(kmsPutReader, { grant, ...reader, grant_key_hex: '0'.repeat(64) }, call()),
-        () => thief.request(kmsDeleteReader, { grant, token_id: 'x' }, call()),
+        () => thief.request(kmsRegisterGrantKey, { grant, ...reader, grant_key_hex: '0'.repeat(64) }, call()),
+        () => thief.request(kmsDeleteGrantKey, { grant, token_id: 'x' }, call()),
         () => thief.request(kmsRotateKey, { grant, name: 'pillars' }, call()),
         () => thief.request(kmsSetMinVersion, { grant, ...version }, call()),
         () => thief.request(kmsDestroyKey, { grant, ...version }, call()),
         () => thief.request(kmsUndestroyKey, { grant, ...version }, call()),
-        () => thief.request(kmsIssueTask, { grant, task: 't1', template: 'deploy' }, call()),
+        () => thief.request(kmsIssueTaskToken, { grant, task: 't1', template: 'deploy' }, call()),
         () =>
           thief.request(
             kmsCreateEnrollment,
@@ -141,7 +146,7 @@ describe('a stolen pillar-api nkey', () => {
     const sealed = await seal(taskTarget('t1'));
     for (const token of ['x', 'a.b.c']) {
       await assertRejectsWithCode(openWith(token, sealed), 'unauthorized');
-      await assertRejectsWithCode(thief.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+      await assertRejectsWithCode(thief.request(kmsRenewWorkloadToken, { token }, call()), 'unauthorized');
     }
   });
 
@@ -157,11 +162,14 @@ describe('a stolen pillar-api nkey', () => {
     await putTaskState('ended', true);
     await waitFor('the lie to be believed', async () => (await tryOpen(ownSecret)) === 'of s');
     assert.equal(await tryOpen(otherSecret), 'kms_refused');
-    const { token: next } = await thief.request(kmsRenewWorkload, { token }, call());
+    const { token: next } = await thief.request(kmsRenewWorkloadToken, { token }, call());
     assert.equal(await openWith(next, ownSecret), 'of s');
     await putTaskState('ended', false);
     await waitFor('its end', async () => (await tryOpen(ownSecret)) === 'unauthorized');
-    await assertRejectsWithCode(thief.request(kmsRenewWorkload, { token: next }, call()), 'unauthorized');
+    await assertRejectsWithCode(
+      thief.request(kmsRenewWorkloadToken, { token: next }, call()),
+      'unauthorized',
+    );
   });
 
   test("with a scoped secret-reader's token, can decrypt whatever its scopes allow without checking the estate", async () => {
@@ -184,7 +192,11 @@ describe('a stolen pillar-api nkey', () => {
     ];
     for (const sealed of secrets) assert.equal(await revealWith(token, 'rita', sealed), 'of s');
     const id = token.split('_')[1] ?? '';
-    await thief.request(kmsDeleteReader, await kms.withAdminGrant(kmsDeleteReader, { token_id: id }), call());
+    await thief.request(
+      kmsDeleteGrantKey,
+      await kms.withAdminGrant(kmsDeleteGrantKey, { token_id: id }),
+      call(),
+    );
     for (const sealed of secrets)
       await assertRejectsWithCode(revealWith(token, 'rita', sealed), 'unauthorized');
     // With an admin's token, the attacker can register a reader that outlives that admin.

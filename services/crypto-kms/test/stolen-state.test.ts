@@ -5,13 +5,13 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import {
   BRIDGE_AUDIENCE,
-  computeGrantResource,
+  computeGrantRequestDigest,
   encodeTree,
   GRANT_AUDIENCE,
   IDENTITY_ISSUER,
-  kmsIssueTask,
-  kmsOpenForApi,
-  kmsOpenForMerger,
+  kmsDecryptForMerger,
+  kmsIssueTaskToken,
+  kmsRevealSecret,
   kmsSeal,
   MASTER_TOKEN_TYP,
   rootTarget,
@@ -40,7 +40,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     enc = encodeTree(zEnc, items[0].result);
     // Exercise the keyring and the identity keys too.
     const request = { task: 't1', template: 'deploy' };
-    await api.request(kmsIssueTask, await kms.withAdminGrant(kmsIssueTask, request), call());
+    await api.request(kmsIssueTaskToken, await kms.withAdminGrant(kmsIssueTaskToken, request), call());
     copy = path.join(kms.dir, 'stolen');
     await cp(kms.stateDir, copy, { recursive: true });
   });
@@ -67,7 +67,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
       .sign(createPrivateKey({ format: 'jwk', key: jwk as never }));
     const merger = await kms.bus.connectAs('pillar-merger');
     const message = { token, master: 'm1', minion_id: 'web', items: [{ context, enc }] };
-    const { items } = await merger.request(kmsOpenForMerger, message, call());
+    const { items } = await merger.request(kmsDecryptForMerger, message, call());
     assert.deepEqual(items[0]?.ok && items[0].result, PLAIN);
   });
 
@@ -76,7 +76,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     const reader = (await read('readers', file)) as { token_id: string; sub: string; grant_key_hex: string };
     const grant = await new SignJWT({
       act: 'reveal',
-      res: computeGrantResource(kmsOpenForApi, { context, enc }),
+      res: computeGrantRequestDigest(kmsRevealSecret, { context, enc }),
     })
       .setProtectedHeader({ alg: 'HS256', kid: reader.token_id })
       .setAudience(GRANT_AUDIENCE)
@@ -86,7 +86,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
       .setExpirationTime('30s')
       .sign(Buffer.from(reader.grant_key_hex, 'hex'));
     const thief = await kms.bus.connectAs('pillar-api');
-    assert.equal((await thief.request(kmsOpenForApi, { grant, context, enc }, call())).value, PLAIN);
+    assert.equal((await thief.request(kmsRevealSecret, { grant, context, enc }, call())).value, PLAIN);
   });
 
   test("contains no KEK, keyring key or user's token in the clear", async () => {
@@ -120,7 +120,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
       BOOTSTRAP_TOKEN_FILE: undefined,
     });
     const thief = await isolatedKms.bus.connectAs('pillar-api');
-    const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc });
-    await assertRejectsWithCode(thief.request(kmsOpenForApi, request, call()), 'key_not_configured');
+    const request = await kms.withAdminGrant(kmsRevealSecret, { context, enc });
+    await assertRejectsWithCode(thief.request(kmsRevealSecret, request, call()), 'key_not_configured');
   });
 });

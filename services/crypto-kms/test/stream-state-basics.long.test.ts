@@ -9,7 +9,7 @@ import {
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
   kmsJwks,
-  kmsOpenForApi,
+  kmsRevealSecret,
   kmsRotateKey,
   kmsSeal,
   LIMITS,
@@ -22,12 +22,12 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { z } from 'zod';
 import {
   listSnapshotKeys,
-  openSnapshot,
   type StateSnapshot,
+  unsealSnapshot,
 } from '../../../packages/keyring/src/state/snapshot.ts';
 import { decodeSnapshot } from '../../../packages/keyring/src/state/snapshot-stream.ts';
-import { openRevocations } from '../src/spent-tokens.ts';
-import { openPendingEnrollments } from '../src/workloads/tokens.ts';
+import { openRevocationStore } from '../src/spent-tokens.ts';
+import { openPendingEnrollmentStore } from '../src/workloads/tokens.ts';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 const rootBytes = randomBytes(32);
@@ -82,9 +82,9 @@ async function seal(): Promise<Enc> {
 }
 
 async function assertOpensOnce(enc: Enc): Promise<void> {
-  const request = await kms.withAdminGrant(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
-  assert.equal((await api.request(kmsOpenForApi, request, call())).value, 'kept');
-  await assertRejectsWithCode(api.request(kmsOpenForApi, request, call()), 'unauthorized');
+  const request = await kms.withAdminGrant(kmsRevealSecret, { context, enc: encodeTree(zEnc, enc) });
+  assert.equal((await api.request(kmsRevealSecret, request, call())).value, 'kept');
+  await assertRejectsWithCode(api.request(kmsRevealSecret, request, call()), 'unauthorized');
 }
 
 test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
@@ -139,13 +139,13 @@ test('concurrent changes on two hosts create once, remove once and count every a
 test('a revocation and a one-time token take effect on the other host immediately', async () => {
   const [a, b] = await openTwoHosts();
   const id = 'a1'.repeat(16);
-  const revocationsA = await openRevocations(a, () => 0);
-  const revocationsB = await openRevocations(b, () => 0);
+  const revocationsA = await openRevocationStore(a, () => 0);
+  const revocationsB = await openRevocationStore(b, () => 0);
   assert.equal(await revocationsB.isRevoked(id), false);
   await revocationsA.revoke(id, 1);
   assert.equal(await revocationsB.isRevoked(id), true);
-  const issuer = await openPendingEnrollments(a, Date.now);
-  const redeemer = await openPendingEnrollments(b, Date.now);
+  const issuer = await openPendingEnrollmentStore(a, Date.now);
+  const redeemer = await openPendingEnrollmentStore(b, Date.now);
   const { token } = await issuer.create({ kind: 'master', master: 'm1' }, id, 60);
   assert.equal((await redeemer.use(token)).sid, id);
   await assertRejectsWithCode(issuer.use(token), 'unauthorized');
@@ -182,8 +182,8 @@ test('the root key can change while a host with the old one keeps running', asyn
 /** The old root key can decrypt the key inside any snapshot from before the change. */
 async function stealKey(): Promise<() => Promise<StateSnapshot>> {
   const readNewestSnapshot = async () => decodeSnapshot((await readSnapshots()).at(-1));
-  const stolen = listSnapshotKeys(openSnapshot(await readNewestSnapshot(), { root }));
-  return async () => openSnapshot(await readNewestSnapshot(), { root }, stolen);
+  const stolen = listSnapshotKeys(unsealSnapshot(await readNewestSnapshot(), { root }));
+  return async () => unsealSnapshot(await readNewestSnapshot(), { root }, stolen);
 }
 
 test('after the root key changes, the old one cannot decrypt later snapshots', async () => {
@@ -206,7 +206,7 @@ test("replacing the snapshot key manually preserves the state and other hosts' c
   const [a] = await openTwoHosts();
   await a.create('x', zText, 'kept');
   const readCurrentKey = async () =>
-    openSnapshot(decodeSnapshot((await readSnapshots()).at(-1)), { root }).key;
+    unsealSnapshot(decodeSnapshot((await readSnapshots()).at(-1)), { root }).key;
   const before = await readCurrentKey();
   await moveToStream(buildHostOptions('a'), { newKey: true });
   assert.equal(before.equals(await readCurrentKey()), false);

@@ -7,7 +7,7 @@ import {
   type AuditEvent,
   BOOTSTRAP_SUB,
   ColonnadeError,
-  computeGrantResource,
+  computeGrantRequestDigest,
   decodeAuditMessage,
   deriveGrantKey,
   GRANT_AUDIENCE,
@@ -56,7 +56,7 @@ export async function withGrant<Req extends z.ZodType>(
   endpoint: GrantedEndpoint<Req>,
   message: RequestWithoutGrant<Req>,
 ): Promise<z.output<Req>> {
-  const claims = { sub: holder.sub, act: endpoint.grant, res: computeGrantResource(endpoint, message) };
+  const claims = { sub: holder.sub, act: endpoint.grant, res: computeGrantRequestDigest(endpoint, message) };
   return { ...message, grant: await signGrant(holder.token, claims) } as z.output<Req>;
 }
 

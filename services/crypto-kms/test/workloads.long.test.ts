@@ -5,32 +5,32 @@ import type { Bus } from '@colonnade/bus';
 import {
   BOOTSTRAP_SUB,
   ColonnadeError,
+  type DecryptContext,
   encode,
   encodeTree,
   kmsCreateEnrollment,
-  kmsDeliverTask,
+  kmsDecryptForMerger,
+  kmsDecryptForWorkload,
+  kmsDeliverTaskToken,
   kmsEnroll,
-  kmsIssueTask,
-  kmsOpenForMerger,
-  kmsOpenForWorkload,
-  kmsPermitDelivery,
-  kmsRenewWorkload,
+  kmsIssueTaskToken,
+  kmsPermitTaskTokenDelivery,
+  kmsRenewWorkloadToken,
   kmsRevokeIdentity,
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
   minionTarget,
-  type OpenContext,
   type ResolvedTarget,
   rootTarget,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   taskStateSubject,
   taskTarget,
   taskTemplateTarget,
   type Workload,
   zEnc,
-  zTaskEntry,
-  zTaskHeartbeat,
+  zTaskBucketHeartbeat,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { Value } from '@colonnade/value';
@@ -60,16 +60,18 @@ after(async () => {
 /** Sends the heartbeat that pillar-api writes every second. */
 function startHeartbeats(): void {
   const sendHeartbeat = () =>
-    api.putEntry(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: 1 })).catch(() => false);
+    api
+      .putEntry(TASK_BUCKET_HEARTBEAT_SUBJECT, encode(zTaskBucketHeartbeat, { v: 1, count: 1 }))
+      .catch(() => false);
   heartbeatTimer = setInterval(() => void sendHeartbeat(), 200);
 }
 function stopHeartbeats(): void {
   clearInterval(heartbeatTimer);
 }
 const putTaskState = (task: string, live: boolean) =>
-  api.putEntry(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms: null }));
+  api.putEntry(taskStateSubject(task), encode(zTaskLivenessEntry, { v: 1, live, expires_at_ms: null }));
 
-const buildContext = (target: ResolvedTarget, name = 's'): OpenContext => ({
+const buildContext = (target: ResolvedTarget, name = 's'): DecryptContext => ({
   tgt_type: target.tgtType,
   tgt_id: target.tgtId,
   pillarenv: target.pillarenv,
@@ -84,12 +86,12 @@ async function seal(target: ResolvedTarget, value: Value) {
 }
 async function issue(task: string, template = 'deploy', apiToken = kms.admin.token): Promise<string> {
   const holder = { token: apiToken, sub: BOOTSTRAP_SUB };
-  const request = await withGrant(holder, kmsIssueTask, { task, template });
-  return (await api.request(kmsIssueTask, request, call())).token;
+  const request = await withGrant(holder, kmsIssueTaskToken, { task, template });
+  return (await api.request(kmsIssueTaskToken, request, call())).token;
 }
-const open = (token: string, items: readonly { context: OpenContext; enc: Value }[]) =>
-  api.request(kmsOpenForWorkload, { token, items: [...items] }, call());
-const waitUntilTaskKnown = (token: string, item: { context: OpenContext; enc: Value }) =>
+const open = (token: string, items: readonly { context: DecryptContext; enc: Value }[]) =>
+  api.request(kmsDecryptForWorkload, { token, items: [...items] }, call());
+const waitUntilTaskKnown = (token: string, item: { context: DecryptContext; enc: Value }) =>
   waitFor('the KMS to know the task', async () => {
     const reply = await open(token, [item]).catch((error: ColonnadeError) => error);
     return !(reply instanceof Error);
@@ -131,14 +133,14 @@ describe('a task', () => {
     const taskToken = await issue(taskRef.task);
     await waitUntilTaskKnown(taskToken, await seal(taskTarget(taskRef.task), 'own'));
     const { permit } = await api.request(
-      kmsPermitDelivery,
-      await kms.withAdminGrant(kmsPermitDelivery, taskRef),
+      kmsPermitTaskTokenDelivery,
+      await kms.withAdminGrant(kmsPermitTaskTokenDelivery, taskRef),
       call(),
     );
     const enrollment = await createEnrollment({ kind: 'master', master: 'm1' });
     const { token } = await api.request(kmsEnroll, { token: enrollment.token }, call());
     const deliver = (change = {}) =>
-      api.request(kmsDeliverTask, { ...taskRef, permit, token, ...change }, call());
+      api.request(kmsDeliverTaskToken, { ...taskRef, permit, token, ...change }, call());
     await deliver();
     for (const change of [
       { task: 'undelivered' },
@@ -161,7 +163,7 @@ describe('a task', () => {
       const reply = await open(token, [taskSecret]).catch((error: ColonnadeError) => error);
       return reply instanceof ColonnadeError && reply.code === 'unauthorized';
     });
-    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsRenewWorkloadToken, { token }, call()), 'unauthorized');
     await assertRejectsWithCode(
       open(await issue('never-made'), [await seal(taskTarget('never-made'), 'x')]),
       'unauthorized',
@@ -178,23 +180,23 @@ describe('a task', () => {
       const reply = await open(token, [taskSecret]).catch((error: ColonnadeError) => error);
       return reply instanceof ColonnadeError && reply.code === 'unavailable';
     });
-    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unavailable');
+    await assertRejectsWithCode(api.request(kmsRenewWorkloadToken, { token }, call()), 'unavailable');
     startHeartbeats();
     await waitUntilTaskKnown(token, taskSecret);
   });
 
   test('gets an identity only with a matching grant from an authorized user', async () => {
     await assertRejectsWithCode(
-      api.request(kmsIssueTask, { grant: 'x', task: 't1', template: 'deploy' }, call()),
+      api.request(kmsIssueTaskToken, { grant: 'x', task: 't1', template: 'deploy' }, call()),
       'unauthorized',
     );
-    const request = await kms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
+    const request = await kms.withAdminGrant(kmsIssueTaskToken, { task: 't1', template: 'deploy' });
     await assertRejectsWithCode(
-      api.request(kmsIssueTask, { ...request, task: 't2' }, call()),
+      api.request(kmsIssueTaskToken, { ...request, task: 't2' }, call()),
       'unauthorized',
     );
-    await api.request(kmsIssueTask, request, call());
-    await assertRejectsWithCode(api.request(kmsIssueTask, request, call()), 'unauthorized');
+    await api.request(kmsIssueTaskToken, request, call());
+    await assertRejectsWithCode(api.request(kmsIssueTaskToken, request, call()), 'unauthorized');
   });
 });
 
@@ -210,7 +212,7 @@ describe('a master', () => {
     const foreignSecret = await seal(minionTarget('web-1', 'm2'), 'theirs');
     const merge = (master: string) =>
       merger.request(
-        kmsOpenForMerger,
+        kmsDecryptForMerger,
         { token, master, minion_id: 'web-1', items: [ownSecret, base, foreignSecret] },
         call(),
       );
@@ -219,7 +221,7 @@ describe('a master', () => {
     await assertRejectsWithCode(merge('m2'), 'unauthorized');
     const direct = (await open(token, [ownSecret, base, foreignSecret])).items.map((item) => item.ok);
     assert.deepEqual(direct, [true, false, false]);
-    const { token: minion } = await api.request(kmsRenewWorkload, { token, minion: 'web-1' }, call());
+    const { token: minion } = await api.request(kmsRenewWorkloadToken, { token, minion: 'web-1' }, call());
     assert.deepEqual(
       (await open(minion, [ownSecret, base, foreignSecret])).items.map((item) => item.ok),
       [true, false, false],
@@ -228,14 +230,14 @@ describe('a master', () => {
     for (const revokedToken of [token, minion])
       await assertRejectsWithCode(open(revokedToken, [ownSecret]), 'unauthorized');
     await assertRejectsWithCode(merge('m1'), 'unauthorized');
-    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsRenewWorkloadToken, { token }, call()), 'unauthorized');
   });
 
   test("a merge accepts only a master's identity, and a task cannot get a one-time token", async () => {
     const token = await issue('t1');
     const item = await seal(minionTarget('web-1', 'm1'), 'mine');
     await assertRejectsWithCode(
-      merger.request(kmsOpenForMerger, { token, master: 'm1', minion_id: 'web-1', items: [item] }, call()),
+      merger.request(kmsDecryptForMerger, { token, master: 'm1', minion_id: 'web-1', items: [item] }, call()),
       'unauthorized',
     );
     const task = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' } as const;
@@ -247,8 +249,8 @@ test('explains that identities are unavailable without a root key', async () => 
   await using isolatedKms = await prepareKms();
   await isolatedKms.start();
   const bus = await isolatedKms.bus.connectAs('pillar-api');
-  const request = await isolatedKms.withAdminGrant(kmsIssueTask, { task: 't1', template: 'deploy' });
-  await assertRejectsWithCode(bus.request(kmsIssueTask, request, call()), 'key_not_configured');
+  const request = await isolatedKms.withAdminGrant(kmsIssueTaskToken, { task: 't1', template: 'deploy' });
+  await assertRejectsWithCode(bus.request(kmsIssueTaskToken, request, call()), 'key_not_configured');
 });
 
 test('rotates the key by age, publishes it before it signs, and keeps accepting older tokens', async () => {
@@ -264,7 +266,7 @@ test('rotates the key by age, publishes it before it signs, and keeps accepting 
   const request = await isolatedKms.withAdminGrant(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
   const enrollment = await bus.request(kmsCreateEnrollment, request, call());
   const { token: first } = await bus.request(kmsEnroll, { token: enrollment.token }, call());
-  const renew = async () => (await bus.request(kmsRenewWorkload, { token: first }, call())).token;
+  const renew = async () => (await bus.request(kmsRenewWorkloadToken, { token: first }, call())).token;
   const getKid = (token: string) => decodeProtectedHeader(token).kid;
   const fetchPublishedKids = async () => {
     const response = await fetch(`${url}/.well-known/jwks.json`);
@@ -299,7 +301,7 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
     return (await bus.request(kmsEnroll, { token: enrollment.token }, call())).token;
   };
   const renew = async (token: string, minion?: string) =>
-    (await bus.request(kmsRenewWorkload, { token, ...(minion === undefined ? {} : { minion }) }, call()))
+    (await bus.request(kmsRenewWorkloadToken, { token, ...(minion === undefined ? {} : { minion }) }, call()))
       .token;
   const getKid = (token: string) => decodeProtectedHeader(token).kid;
   const first = await enroll();
@@ -335,7 +337,7 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
     });
   const items = [await seal(minionTarget('web-1', 'm1'), 'mine')];
   await assertRejectsWithCode(
-    bus.request(kmsOpenForWorkload, { token: minion, items }, call()),
+    bus.request(kmsDecryptForWorkload, { token: minion, items }, call()),
     'unauthorized',
   );
   assert.equal(getKid(await renew(after)), getKid(next));

@@ -10,7 +10,7 @@ import {
   logSettings,
   milliseconds,
   oneOf,
-  opsSettings,
+  opsServerSettings,
   optionalSetting,
   plainText,
   readConfig,
@@ -95,7 +95,7 @@ export const hookRunnerSettings = {
   }),
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
-  ...opsSettings(8086),
+  ...opsServerSettings(8086),
   ...compatibilitySettings,
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {

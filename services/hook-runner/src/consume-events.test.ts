@@ -10,7 +10,7 @@ import {
   hooksConsumer,
 } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
-import { consumeEvents, consumeTouches } from './consume-events.ts';
+import { consumeEvents, recordMinionsTouchedByEvents } from './consume-events.ts';
 import { findHookEventForSubject, planRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
 import type { MinionName } from './store/touches.ts';
@@ -92,7 +92,7 @@ const broken = () => {
 async function collectTouches(sent: readonly SentEvent[], check?: () => void) {
   const recorded: (readonly AffectedTarget[])[] = [];
   const { bus, kinds } = fakeBus(sent);
-  await consumeTouches(bus, check, (touched) => recorded.push(touched), telemetry, never);
+  await recordMinionsTouchedByEvents(bus, check, (touched) => recorded.push(touched), telemetry, never);
   return { noted: recorded, kinds: await kinds() };
 }
 
@@ -184,6 +184,6 @@ test('an event that its publisher is not allowed to send touches no minions', as
 
 test('retries an event if its touches cannot be recorded', async () => {
   const { bus, kinds } = fakeBus([['minion.registered', east('new')]]);
-  await consumeTouches(bus, undefined, broken, telemetry, never);
+  await recordMinionsTouchedByEvents(bus, undefined, broken, telemetry, never);
   assert.deepEqual(await kinds(), ['retry']);
 });

@@ -1,4 +1,4 @@
-import { type Bus, type Delivery, DONE, type MessageTask, type MessageVerdict } from '@colonnade/bus';
+import { type Bus, type Delivery, DONE_VERDICT, type MessageTask, type MessageVerdict } from '@colonnade/bus';
 import {
   affectedMinionsConsumer,
   type CloudEvent,
@@ -12,12 +12,12 @@ import {
   ALL_MINIONS,
   describeChangeCause,
   findRemovedMinion,
-  listTouchedByEvent,
+  listTargetsTouchedByEvent,
 } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';
 import type { Runner } from './runner.ts';
-import type { MinionName, Touch } from './store/touches.ts';
+import type { MinionName, TouchedTarget } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** A stream of events, and how to turn them into hook runs. */
@@ -166,10 +166,10 @@ async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Pr
  * because an import touches thousands of minions.
  * @param spacingMs the minimum time between partial batches, since each batch costs an fsync
  */
-export function consumeTouches(
+export function recordMinionsTouchedByEvents(
   bus: Pick<Bus, 'consume'>,
   check: HookEventSource['check'],
-  recordTouched: (touched: readonly Touch[]) => void,
+  recordTouched: (touched: readonly TouchedTarget[]) => void,
   telemetry: Pick<Telemetry, 'eventFailed'>,
   signal: AbortSignal,
   spacingMs = 0,
@@ -177,12 +177,12 @@ export function consumeTouches(
   const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<MessageVerdict> => {
     try {
       const touched = batch.flatMap(listTouches);
-      if (touched.length === 0) return DONE;
+      if (touched.length === 0) return DONE_VERDICT;
       const trace = batch.find((parsed) => listTouches(parsed).length > 0)?.delivery.trace;
       await withSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>
         recordTouched(touched),
       );
-      return DONE;
+      return DONE_VERDICT;
     } catch (error) {
       return { kind: 'retry', error };
     }
@@ -213,9 +213,9 @@ export function consumeTouches(
  * Returns the minions that an event touches: none if its publisher was not allowed to send it, and all if it is
  * unreadable.
  */
-function listTouches({ event, rejection }: ParsedDelivery): readonly Touch[] {
+function listTouches({ event, rejection }: ParsedDelivery): readonly TouchedTarget[] {
   if (event === undefined) return ALL_MINIONS;
   return rejection === undefined
-    ? listTouchedByEvent(event).map((touched) => ({ ...touched, cause: describeChangeCause(event) }))
+    ? listTargetsTouchedByEvent(event).map((touched) => ({ ...touched, cause: describeChangeCause(event) }))
     : [];
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, utimes } from 'node:fs/promises';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { getInventoryFolder, writeRejectedInventory } from './inventories.ts';
+import { getRejectedInventoryFolder, writeRejectedInventory } from './inventories.ts';
 
 test("limits the number of failed inventories by removing the oldest, and keeps the current run's file", async () => {
   await using dir = await tempDir('inventories');
@@ -15,7 +15,7 @@ test("limits the number of failed inventories by removing the oldest, and keeps 
     );
     assert.equal(await readFile(file, 'utf8'), `${i}`);
     await utimes(file, i, i);
-    assert.ok((await readdir(getInventoryFolder(config))).length <= 8);
+    assert.ok((await readdir(getRejectedInventoryFolder(config))).length <= 8);
   }
 });
 

@@ -7,7 +7,7 @@ import type { PlannedRun } from './plan-run.ts';
 const MAX_FILES = 1000;
 const PRUNE_BATCH_SIZE = 100;
 
-export function getInventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>): string {
+export function getRejectedInventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>): string {
   return path.join(stateDir, 'inventories', 'failed');
 }
 
@@ -22,7 +22,7 @@ export async function writeRejectedInventory(
   maxFiles: number = MAX_FILES,
 ): Promise<Record<string, string>> {
   if (inventory === undefined) return {};
-  const folder = getInventoryFolder(config);
+  const folder = getRejectedInventoryFolder(config);
   const file = path.join(folder, `${id.replaceAll(':', '-')}.json`);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await rm(file, { force: true });

@@ -1,23 +1,28 @@
 // hook-runner's background jobs. packages/service-kit/README.md explains the fields.
 import type { Bus } from '@colonnade/bus';
-import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
+import { hooksConsumer, serviceEventHooksConsumer } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
-import { consumeEvents, consumeTouches, type HookEventSource } from './consume-events.ts';
+import { consumeEvents, type HookEventSource, recordMinionsTouchedByEvents } from './consume-events.ts';
 import { publishGenerationEnd } from './generation/publish-generation-end.ts';
 import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
 import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
 import { type LeadershipDeps, runLeaderTerm } from './leadership/leadership.ts';
 import { LEASE_POLL_MS } from './leadership/readers.ts';
-import { assertEventMatchesSubject, findHookEventForSubject, planExternalRun, planRun } from './plan-run.ts';
+import {
+  assertEventMatchesSubject,
+  findHookEventForSubject,
+  planExternalEventRun,
+  planRun,
+} from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
 import { computeEventRetryDelayMs, retryEvents } from './retry-events.ts';
 import type { Runner } from './runner.ts';
 import type { StandbyWorker } from './standbys/standby-worker.ts';
 import type { RunStore } from './store/run-store.ts';
-import type { Touch } from './store/touches.ts';
+import type { TouchedTarget } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const MAX_SPACING_MS = 200;
@@ -26,7 +31,7 @@ const MAX_SPACING_MS = 200;
  * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
  * leadership. The jobs that maintain the lease are in `leadership/`.
  */
-export function leadJob(deps: LeadershipDeps): Job {
+export function leaderElectionJob(deps: LeadershipDeps): Job {
   return {
     everyMs: 0,
     run: ({ signal }) => runLeaderTerm(deps, signal),
@@ -37,7 +42,7 @@ export function leadJob(deps: LeadershipDeps): Job {
 }
 
 /** With `HOOKS_ON_STANDBYS`, every process also offers to run hooks for the leader. */
-export function offerJob(worker: StandbyWorker, telemetry: Telemetry): Job {
+export function offerHookSlotsJob(worker: StandbyWorker, telemetry: Telemetry): Job {
   return { everyMs: LEASE_POLL_MS, run: worker.offer, logFailure: telemetry.sharingFailed };
 }
 
@@ -52,7 +57,7 @@ export type LeaderJobDeps = {
   dateGuard: DateGuard;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
-  recordTouched(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
+  recordTouched(touched: readonly TouchedTarget[], options?: { rewrite?: boolean; gone?: boolean }): void;
   /** Stops the running hooks. A job's own signal only prevents it from starting new ones. */
   stopHooks: AbortSignal;
 };
@@ -95,8 +100,8 @@ export function leaderJobs(deps: LeaderJobDeps) {
     }),
     runServiceHooks: hooksJob(
       {
-        consumer: serviceHooksConsumer,
-        plan: planExternalRun,
+        consumer: serviceEventHooksConsumer,
+        plan: planExternalEventRun,
         readFilter: runner.readFilter,
         onHooksFailed: ({ id: run }, { subject, seq, payload, trace }) =>
           retries.add({ run, subject, seq, payload, trace }, computeEventRetryDelayMs(1)),
@@ -111,7 +116,14 @@ export function leaderJobs(deps: LeaderJobDeps) {
       logFailure: telemetry.retriesFailed,
     },
     noteTouches: consumerJob((signal) =>
-      consumeTouches(bus, assertEventMatchesSubject, recordTouched, telemetry, signal, touchSpacingMs),
+      recordMinionsTouchedByEvents(
+        bus,
+        assertEventMatchesSubject,
+        recordTouched,
+        telemetry,
+        signal,
+        touchSpacingMs,
+      ),
     ),
     generate: {
       everyMs: SCHEDULER_POLL_MS,

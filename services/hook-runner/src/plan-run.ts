@@ -2,7 +2,7 @@ import {
   buildSubject,
   type CloudEvent,
   ColonnadeError,
-  EVENT_DATA,
+  EVENT_DATA_SCHEMAS,
   eventMsgId,
   getExpectedEventSubject,
   parseServiceSource,
@@ -36,7 +36,7 @@ export type PlannedRun = {
 };
 
 /** The data that hooks get from minion and inventory events. Only inventory events always include a state and facts. */
-const zMinionData = EVENT_DATA['minion.inventory-received'].partial({ state: true, facts: true });
+const zMinionData = EVENT_DATA_SCHEMAS['minion.inventory-received'].partial({ state: true, facts: true });
 type MinionData = z.infer<typeof zMinionData>;
 
 /**
@@ -48,7 +48,7 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
   const id = `event:${eventMsgId(event)}`;
   const { subject, data } = event;
   if (type === 'minion.inventory-failed') {
-    const { inventory, reason } = EVENT_DATA[type].parse(data);
+    const { inventory, reason } = EVENT_DATA_SCHEMAS[type].parse(data);
     const parameters = { COLONNADE_ERROR_MESSAGE: reason };
     return { id, event: 'node-inventory-received-failed', subject, parameters, inventory };
   }
@@ -90,7 +90,7 @@ export function assertEventMatchesSubject(event: CloudEvent, subject: string): v
  * Plans the run for an event from an outside service. All such events use the same hooks, whatever their type.
  * @param payload the stored event, with numbers exactly as the service sent them
  */
-export function planExternalRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
+export function planExternalEventRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
   const { COLONNADE_EVENT_CLOCK: _, ...parameters } = buildEventParameters(event);
   const eventJson = stringifyOrdered(readStoredEvent(payload) ?? {});
   const members = splitJsonMembers(eventJson);

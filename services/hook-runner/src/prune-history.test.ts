@@ -3,7 +3,7 @@ import { mkdir, readdir, symlink, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { getInventoryFolder } from './inventories.ts';
+import { getRejectedInventoryFolder } from './inventories.ts';
 import { pruneHistory } from './prune-history.ts';
 import type { RunStore } from './store/run-store.ts';
 
@@ -14,7 +14,7 @@ test('removes old inventories, and ignores a missing folder or file', async () =
   await using dir = await tempDir('prune');
   const config = { stateDir: dir.path, historyDays: 30 };
   await pruneHistory(config, store, { trustedNowMs: Date.now });
-  const folder = getInventoryFolder(config);
+  const folder = getRejectedInventoryFolder(config);
   await mkdir(folder, { recursive: true });
   await symlink('nowhere', path.join(folder, 'gone.json'));
   for (const name of ['new.json', 'old.json']) await writeFile(path.join(folder, name), '{}');
@@ -26,7 +26,7 @@ test('removes old inventories, and ignores a missing folder or file', async () =
 test('fails if the inventory folder cannot be read', async () => {
   await using dir = await tempDir('prune');
   const config = { stateDir: dir.path, historyDays: 30 };
-  const folder = getInventoryFolder(config);
+  const folder = getRejectedInventoryFolder(config);
   await mkdir(path.dirname(folder));
   // Use a symlink loop, because file permissions would not stop root.
   await symlink(folder, folder);

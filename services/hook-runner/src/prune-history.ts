@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { HookRunnerConfig } from './config.ts';
-import { getInventoryFolder } from './inventories.ts';
+import { getRejectedInventoryFolder } from './inventories.ts';
 import type { RunStore } from './store/run-store.ts';
 
 const DAY_MS = 86_400_000;
@@ -23,7 +23,7 @@ export async function pruneHistory(
     store.retries.pruneBefore(beforeMs);
   } finally {
     // The store fails on a full disk, but removing files can still free space.
-    await removeBefore(getInventoryFolder(config), beforeMs);
+    await removeBefore(getRejectedInventoryFolder(config), beforeMs);
   }
 }
 

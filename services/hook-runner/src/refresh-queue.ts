@@ -2,7 +2,14 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { mkdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, LIMITS, mergerRefresh, startCall, zMasterId, zMinionId } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  LIMITS,
+  mergerRequestMinionRefresh,
+  startCall,
+  zMasterId,
+  zMinionId,
+} from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import type { HookRunnerConfig } from './config.ts';
@@ -97,7 +104,11 @@ async function sendList(
     for (const [master, minions] of byMaster) {
       for (let i = 0; i < minions.length; i += LIMITS.refreshMinions) {
         const batch = minions.slice(i, i + LIMITS.refreshMinions);
-        await bus.request(mergerRefresh, { master, generation, minions: batch }, startCall(BUDGET_MS));
+        await bus.request(
+          mergerRequestMinionRefresh,
+          { master, generation, minions: batch },
+          startCall(BUDGET_MS),
+        );
       }
     }
     if (count > 0) {

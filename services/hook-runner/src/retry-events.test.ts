@@ -21,7 +21,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import { readHookRunnerConfig } from './config.ts';
 import { type LeaderJobDeps, leaderJobs } from './jobs.ts';
-import { planExternalRun } from './plan-run.ts';
+import { planExternalEventRun } from './plan-run.ts';
 import { requeueEvent } from './retry-events.ts';
 import { createRunner } from './runner.ts';
 import { openRunStore } from './store/run-store.ts';
@@ -67,7 +67,7 @@ async function startWorld() {
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
   const payload = encode(zCloudEvent, event);
-  const planned = planExternalRun(event, payload);
+  const planned = planExternalEventRun(event, payload);
   const first = await runner.run(planned, false, new AbortController().signal);
   assert.equal(first.status, 'error');
   store.retries.add({ run: planned.id, subject: 'x', seq: 7, payload }, 5000);
@@ -181,7 +181,7 @@ test('a hook receives the service name, and the data with sorted keys and exact 
     '"data":0',
     '"data":{"b":[1.10],"a":{"2":0,"10":1E5}}',
   );
-  const { parameters } = planExternalRun(stored, Buffer.from(payload));
+  const { parameters } = planExternalEventRun(stored, Buffer.from(payload));
   assert.equal(parameters.COLONNADE_EVENT_SERVICE, 'shop');
   assert.equal(parameters.COLONNADE_EVENT_DATA, '{"a":{"10":1E5,"2":0},"b":[1.10]}');
   assert.equal(parameters.COLONNADE_EVENT_JSON, payload);

@@ -1,4 +1,4 @@
-import { type Bus, createRoute, type Route } from '@colonnade/bus';
+import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CloudEvent,
   ColonnadeError,
@@ -7,7 +7,7 @@ import {
   encode,
   eventsDeadSubject,
   HEADER_HOOKS_SUCCEEDED,
-  hooksRetry,
+  hooksRetryServiceEvent,
   parseServiceSource,
   readTraceContext,
   startCall,
@@ -21,10 +21,10 @@ import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
 import { forEachConcurrently } from './for-each.ts';
 import { computeRetryDelayMs } from './generation/retry-delays.ts';
-import { planExternalRun } from './plan-run.ts';
+import { planExternalEventRun } from './plan-run.ts';
 import { describeRunFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
-import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
+import type { EventAwaitingRetry, EventRetryQueue } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
@@ -32,7 +32,7 @@ const MAX_DETAIL_CHARS = 512;
 
 type Deps = {
   bus: Pick<Bus, 'publishDurable'>;
-  retries: EventRetries;
+  retries: EventRetryQueue;
   runner: Pick<Runner, 'run'>;
   telemetry: Telemetry;
   dateGuard: DateGuard;
@@ -59,8 +59,8 @@ export async function retryEvents(
 }
 
 /** Handles `colonnade events retry-hooks`. */
-export function retryRoute(retries: EventRetries): Route {
-  return createRoute(hooksRetry, async (request) => {
+export function retryRoute(retries: EventRetryQueue): BusRoute {
+  return createBusRoute(hooksRetryServiceEvent, async (request) => {
     requeueEvent(retries, request);
     return {};
   });
@@ -71,20 +71,20 @@ export function retryRoute(retries: EventRetries): Route {
  * @throws ColonnadeError `not_found`
  */
 export function requeueEvent(
-  retries: EventRetries,
-  { subject: requestedSubject = '', seq, event }: z.output<typeof hooksRetry.request>,
+  retries: EventRetryQueue,
+  { subject: requestedSubject = '', seq, event }: z.output<typeof hooksRetryServiceEvent.request>,
 ): void {
   const stored =
     event === undefined ? retries.find(seq) : { subject: requestedSubject, payload: Buffer.from(event) };
   if (stored === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
   const { subject, payload } = stored;
-  const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
+  const { id: run } = planExternalEventRun(decode(zServiceEvent, payload), payload);
   retries.add({ run, subject, seq, payload }, 0);
   retries.requestRetry(run);
 }
 
 async function retryEvent(
-  waitingEvent: WaitingEvent,
+  waitingEvent: EventAwaitingRetry,
   retryWindowMs: number,
   deps: Deps,
   signal: AbortSignal,
@@ -92,7 +92,7 @@ async function retryEvent(
   const { retries, runner, telemetry } = deps;
   const event = decode(zServiceEvent, waitingEvent.payload);
   try {
-    const planned = { ...planExternalRun(event, waitingEvent.payload), isRetry: true };
+    const planned = { ...planExternalEventRun(event, waitingEvent.payload), isRetry: true };
     const result = await withSpan(
       `hooks ${planned.event}`,
       waitingEvent.trace ?? readTraceContext(event) ?? {},
@@ -125,7 +125,7 @@ async function retryEvent(
  * @throws ColonnadeError `bus_unavailable`
  */
 async function publishDeadLetter(
-  { run, subject, seq }: WaitingEvent,
+  { run, subject, seq }: EventAwaitingRetry,
   event: CloudEvent,
   failure: string | undefined,
   bus: Deps['bus'],

@@ -1,9 +1,9 @@
-import type { HookRun, hooksRun } from '@colonnade/contracts';
+import type { HookRun, hooksRunVetoEvent } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { getOutputTail, type RunResult } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 
-type Request = z.output<typeof hooksRun.request>;
+type Request = z.output<typeof hooksRunVetoEvent.request>;
 
 /** The maximum number of characters of hook output returned to the caller. */
 const MAX_MESSAGE_CHARS = 1024;
@@ -12,7 +12,7 @@ const MAX_MESSAGE_CHARS = 1024;
  * Creates the endpoint for hooks that can veto an action. A repeated request shares the result of the run in progress,
  * so a client that retries cannot make the hooks run twice at once.
  */
-export function createRunHandler(
+export function createVetoHookHandler(
   runner: Runner,
   signal: AbortSignal,
   nextId: () => string,
@@ -27,7 +27,7 @@ export function createRunHandler(
     const planned = { id: `request:${nextId()}`, event, subject, parameters, ...minion };
     const reply = runner
       .run(planned, true, signal)
-      .then(toHookRun)
+      .then(toHookRunReply)
       .finally(() => inFlight.delete(key));
     inFlight.set(key, reply);
     return reply;
@@ -38,7 +38,7 @@ function extractMinion({ RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: maste
   return id === undefined || master === undefined ? {} : { minion: { master, id } };
 }
 
-export function toHookRun({ status, results, notRun, fault }: RunResult): HookRun {
+export function toHookRunReply({ status, results, notRun, fault }: RunResult): HookRun {
   return {
     status,
     results: results.map((result) => ({

@@ -1,38 +1,48 @@
 import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, createRoute, type Route, type RunningBusService } from '@colonnade/bus';
-import { hooksGenerate, hooksProgress, hooksRun } from '@colonnade/contracts';
 import {
-  createHealth,
+  type Bus,
+  type BusRoute,
+  connectService,
+  createBusRoute,
+  type RunningBusService,
+} from '@colonnade/bus';
+import { hooksGenerationProgress, hooksRequestGeneration, hooksRunVetoEvent } from '@colonnade/contracts';
+import {
   createMetrics,
   createOpsServer,
+  createReadinessTracker,
   type Logger,
   type RunningService,
   waitForAbort,
 } from '@colonnade/service-kit';
-import { createFolderDateStore, type DateWatch, startDateGuard } from '@colonnade/service-kit/date-guard';
+import {
+  createFolderDateStore,
+  type ExtendedDateGuard,
+  startDateGuard,
+} from '@colonnade/service-kit/date-guard';
 import { checkWritable, startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
-import { withReadiness } from '@colonnade/service-kit/vitals';
+import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { type RunningGeneration, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
-import { type LeaderJobDeps, leaderJobs, leadJob, offerJob } from './jobs.ts';
+import { type LeaderJobDeps, leaderElectionJob, leaderJobs, offerHookSlotsJob } from './jobs.ts';
 import type { LeadershipDeps, RunnerLeadership } from './leadership/leadership.ts';
 import { leaseLostError } from './leadership/lease.ts';
 import { prepareHookFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
-import { createRunHandler } from './run-handler.ts';
+import { createVetoHookHandler } from './run-handler.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
 import { openDispatcher } from './standbys/dispatcher.ts';
 import { openStandbyWorker } from './standbys/standby-worker.ts';
 import { createTelemetry } from './telemetry.ts';
 import { acceptedPolicyRoutes } from './views/accepted.ts';
-import { viewRoutes } from './views/routes.ts';
-import { createRunnerVitals, type ReadVitals } from './vitals.ts';
+import { hookInspectionBusRoutes } from './views/routes.ts';
+import { createRunnerVitalsReader, type ReadVitals } from './vitals.ts';
 
 export type HookRunner = RunningService & { url: string };
 
@@ -54,7 +64,7 @@ export async function createHookRunner(
   await using resources = new AsyncDisposableStack();
   const bus = resources.use(await connectService('hook-runner', config, logger, metrics));
   const { auditor } = resources.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
-  const health = createHealth();
+  const health = createReadinessTracker();
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
   await prepareHookFolders(config.hooksDir).then(
@@ -68,7 +78,7 @@ export async function createHookRunner(
   const hooks = new AbortController();
   const stop = { intake: intake.signal, hooks: hooks.signal };
   const dateGuard = resources.use(await startDateGuard(createFolderDateStore(config.stateDir), logger));
-  const readRunnerVitals = withReadiness(health, createRunnerVitals(config));
+  const readRunnerVitals = withReadinessVitals(health, createRunnerVitalsReader(config));
   const readVitals: ReadVitals = async (...role) => ({
     ...(await readRunnerVitals(...role)),
     ...dateGuard.vitals(),
@@ -98,14 +108,16 @@ export async function createHookRunner(
   if (config.onStandbys) {
     const canAssist = () => !isLeading && !stop.intake.aborted && !fitness.isStandingDown();
     const worker = openStandbyWorker({ config, bus, telemetry, env, canAssist, stopHooks: stop.hooks });
-    workerResources.adopt(startJob(offerJob(workerResources.use(worker), telemetry)), (job) => job.stop());
+    workerResources.adopt(startJob(offerHookSlotsJob(workerResources.use(worker), telemetry)), (job) =>
+      job.stop(),
+    );
   }
   const readStandbyVitals = () => readVitals('standby', canLead);
   const setCanLead = (value: boolean): void => {
     canLead = value;
   };
   const leading = startJob(
-    leadJob({
+    leaderElectionJob({
       config,
       bus,
       telemetry,
@@ -135,7 +147,7 @@ export async function createHookRunner(
 
 type LeaderDeps = RunnerDeps &
   Pick<RunnerLeadership, 'isHeld'> & {
-    dateGuard: DateWatch;
+    dateGuard: ExtendedDateGuard;
     readVitals: ReadVitals;
     term: string | undefined;
   };
@@ -203,15 +215,15 @@ async function runAsLeader(
   // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.
   using _stopping = addAbortListener(stop.intake, () => void jobs[Symbol.asyncDispose]());
   const routes = [
-    createRoute(hooksRun, createRunHandler(runner, stop.hooks, randomUUID)),
-    createRoute(hooksGenerate, async ({ all }, { user = 'a user' }) => {
+    createBusRoute(hooksRunVetoEvent, createVetoHookHandler(runner, stop.hooks, randomUUID)),
+    createBusRoute(hooksRequestGeneration, async ({ all }, { user = 'a user' }) => {
       recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
     ...acceptedPolicyRoutes(config.stateDir, bus, generations),
-    createRoute(hooksProgress, async () => viewProgress([...running][0], generations)),
+    createBusRoute(hooksGenerationProgress, async () => viewProgress([...running][0], generations)),
     retryRoute(retries),
-    ...viewRoutes(config, { ...deps, runner }, stop.hooks),
+    ...hookInspectionBusRoutes(config, { ...deps, runner }, stop.hooks),
   ];
   await using _served = await serve(bus, routes, deps);
   await waitForAbort(stop.intake);
@@ -221,7 +233,7 @@ async function runAsLeader(
 
 function serve(
   bus: Bus,
-  routes: readonly Route[],
+  routes: readonly BusRoute[],
   { store, telemetry, isHeld, readVitals: readRunnerVitals }: LeaderDeps,
 ): Promise<RunningBusService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
@@ -239,7 +251,7 @@ function serve(
  * Wraps a route so that it only answers while this process is the leader. A leader that was frozen or disconnected may
  * have requests queued, and its answers would be stale.
  */
-function onlyWhileLeading({ endpoint, handle }: Route, isHeld: RunnerLeadership['isHeld']): Route {
+function onlyWhileLeading({ endpoint, handle }: BusRoute, isHeld: RunnerLeadership['isHeld']): BusRoute {
   return {
     endpoint,
     async handle(message, call) {

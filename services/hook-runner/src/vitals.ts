@@ -8,7 +8,7 @@ import type { HookRunnerConfig } from './config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
-import { findSkippedHooks } from './run/skipped-hooks.ts';
+import { findAccidentallySkippedHooks } from './run/skipped-hooks.ts';
 
 export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<ServiceVitals>;
 
@@ -18,7 +18,7 @@ const VETO_EVENTS = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVEN
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
 /** Creates a function that collects the runner's vitals for `colonnade health`. */
-export function createRunnerVitals(config: Config): ReadVitals {
+export function createRunnerVitalsReader(config: Config): ReadVitals {
   const readHostVitals = createVitalsReader({ folders: [config.stateDir] });
   const inspectHooks = createHooksInspector(config);
   return async (role, can_lead) => {
@@ -50,7 +50,7 @@ function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Prom
     const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await readDigest(file).catch(() => '')]),
     );
-    const skipped = await findSkippedHooks(folder, ignored);
+    const skipped = await findAccidentallySkippedHooks(folder, ignored);
     return { enabled, skipped: skipped.map((name) => ({ file: `${event}/${name}`, meant: event })) };
   };
   return async () => {

@@ -8,8 +8,8 @@ import { deflateRawSync } from 'node:zlib';
 import {
   HOOK_HISTORY_PREFIX,
   HOOK_HISTORY_STREAM,
-  hooksGeneration,
-  hooksGenerations,
+  hooksGetGeneration,
+  hooksListGenerations,
   startCall,
 } from '@colonnade/contracts';
 import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
@@ -117,9 +117,9 @@ test('a full copy loses its oldest history, never an accepted policy', async () 
   await hosts.start(hosts.buildEnv('a', { HOOKS_FAILOVER: 'first' }));
   await hosts.changePillars();
   await hosts.changePillars({ 'served-1': noise(400_000) });
-  const { generations } = await hosts.api.request(hooksGenerations, { limit: 1 }, startCall(30_000));
+  const { generations } = await hosts.api.request(hooksListGenerations, { limit: 1 }, startCall(30_000));
   const { failed } = await hosts.api.request(
-    hooksGeneration,
+    hooksGetGeneration,
     { id: generations[0]?.id ?? '' },
     startCall(30_000),
   );

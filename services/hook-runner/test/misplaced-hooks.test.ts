@@ -6,7 +6,7 @@ import { createHookFolder } from '@colonnade/test-support/hook-runner/hook-folde
 import { tempDir } from '@colonnade/test-support/temp';
 import { DEFAULT_IGNORED_SUFFIXES } from '../src/run/list-hooks.ts';
 import { listHookFolders } from '../src/views/list-folders.ts';
-import { createRunnerVitals } from '../src/vitals.ts';
+import { createRunnerVitalsReader } from '../src/vitals.ts';
 
 test('a link to nothing fails an event that hooks can stop, and no other', async () => {
   await using hooks = await createHookFolder();
@@ -44,7 +44,7 @@ test('the vitals and the list name the hooks in a misspelled folder, but not sha
     await writeFile(path.join(dir.path, folder, '10-tell'), '#!/bin/sh\n', { mode: 0o755 });
   }
   const config = { stateDir: dir.path, hooksDir: dir.path, ignoredSuffixes: [...DEFAULT_IGNORED_SUFFIXES] };
-  const { hook_runner } = await createRunnerVitals(config)('leader', true);
+  const { hook_runner } = await createRunnerVitalsReader(config)('leader', true);
   assert.deepEqual(hook_runner?.skipped_hooks, ['policy-generation-finshed/10-tell']);
   const [intendedFolder] = await listHookFolders({ ...config, allowedEnv: [] }, 'policy-generation-finished');
   assert.deepEqual(intendedFolder?.ignored, [

@@ -7,9 +7,9 @@ import {
   encode,
   eventSubject,
   type HookRun,
-  hooksProgress,
-  hooksRun,
-  KEYS_SOURCE,
+  hooksGenerationProgress,
+  hooksRunVetoEvent,
+  KEY_EVENT_SOURCE,
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
@@ -210,7 +210,7 @@ describe('a runner', () => {
     const before = countSkipped();
     const kms = await prepared.bus.connectAs('crypto-kms');
     const publishAsKms = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
-      const attributes = { source: KEYS_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
+      const attributes = { source: KEY_EVENT_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
       const data = { master: 'east', id: 'web-1', collections: [], registered_by: 'ann' };
       const event = buildSystemEvent({ ...attributes, type, data });
       const payload = encode(zCloudEvent, event);
@@ -225,7 +225,7 @@ describe('a runner', () => {
 
   const requestRun = (run: string, budgetMs = 10_000): Promise<HookRun> =>
     prepared.api.request(
-      hooksRun,
+      hooksRunVetoEvent,
       {
         event: 'node-pre-deletion',
         run,
@@ -258,7 +258,7 @@ describe('a runner', () => {
     await assert.rejects(requestRun('c', 300), { code: 'unavailable' });
     const repeated = requestRun('c');
     // The runner handles requests in order, so once this returns it has received the second one.
-    await prepared.api.request(hooksProgress, {}, startCall(30_000));
+    await prepared.api.request(hooksGenerationProgress, {}, startCall(30_000));
     await writeFile(path.join(prepared.dir, 'go'), '');
     assert.equal((await repeated).status, 'ok');
     assert.deepEqual(
@@ -270,6 +270,6 @@ describe('a runner', () => {
   test('rejects requests from other services', async () => {
     const thief = await prepared.bus.connectAs('pillar-merger');
     const request = { event: 'node-pre-deletion', run: 'x', subject: 'x', by: 'x', parameters: {} } as const;
-    await assert.rejects(thief.request(hooksRun, request, startCall(1000)));
+    await assert.rejects(thief.request(hooksRunVetoEvent, request, startCall(1000)));
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { hookRunnerSubject, hooksHistory, serviceHooksConsumer, startCall } from '@colonnade/contracts';
+import { hookRunnerSubject, hooksHistory, serviceEventHooksConsumer, startCall } from '@colonnade/contracts';
 import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
 import { openProxyLink } from '@colonnade/test-support/proxy-link';
 import { soakTest } from '@colonnade/test-support/soak-test';
@@ -70,7 +70,7 @@ while [ -e ${holdFile} ]; do sleep 0.2; done
     release: () => rm(holdFile),
     /** Checks that each event's hook started once and in order, and returns the results that are not `ok`. */
     async finish() {
-      const isDone = async () => (await hosts.api.readConsumerState(serviceHooksConsumer)).waiting === 0;
+      const isDone = async () => (await hosts.api.readConsumerState(serviceEventHooksConsumer)).waiting === 0;
       await waitFor('every event', isDone, LONG_WAIT);
       const bySubject = (events: typeof sent) =>
         events.toSorted((a, b) => a.subject.localeCompare(b.subject)).map(({ id }) => id);

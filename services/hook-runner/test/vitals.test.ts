@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { DEFAULT_IGNORED_SUFFIXES } from '../src/run/list-hooks.ts';
-import { createRunnerVitals } from '../src/vitals.ts';
+import { createRunnerVitalsReader } from '../src/vitals.ts';
 
 test('the vitals name the files that were meant to run but are skipped, and no others', async () => {
   await using dir = await tempDir('hooks');
@@ -22,7 +22,7 @@ test('the vitals name the files that were meant to run but are skipped, and no o
   for (const [name, text] of Object.entries(files)) await writeFile(path.join(folder, name), text);
   await symlink('nowhere', path.join(folder, '60-link'));
   const config = { stateDir: dir.path, hooksDir: dir.path, ignoredSuffixes: [...DEFAULT_IGNORED_SUFFIXES] };
-  const { hook_runner } = await createRunnerVitals(config)('leader', true);
+  const { hook_runner } = await createRunnerVitalsReader(config)('leader', true);
   assert.deepEqual(
     hook_runner?.skipped_hooks,
     ['20-script', '30-binary', '60-link'].map((name) => `node-post-deletion/${name}`),
@@ -39,6 +39,6 @@ test('skipped vetoes are told apart, even in a misspelled folder or behind many 
     await writeFile(file, '#!/bin/sh\n', { mode: name.endsWith('guard') ? 0o755 : 0o644 });
   }
   const config = { stateDir: dir.path, hooksDir: dir.path, ignoredSuffixes: [] };
-  const { hook_runner } = await createRunnerVitals(config)('leader', true);
+  const { hook_runner } = await createRunnerVitalsReader(config)('leader', true);
   assert.deepEqual([hook_runner?.skipped_vetoes, hook_runner?.skipped_hooks?.slice(0, 2)], [vetoes, vetoes]);
 });

@@ -24,7 +24,7 @@ import {
   wholeNumber,
   withValidation,
 } from '@colonnade/service-kit';
-import { DELETION_HOOKS } from './minions/lifecycle.ts';
+import { DELETION_HOOK_MODES } from './minions/lifecycle.ts';
 import { exchangeSettings } from './subscriptions/settings.ts';
 
 /** @returns the comma-separated list that Fastify expects */
@@ -132,7 +132,7 @@ export const settings = {
     default: '500',
     help: 'Milliseconds between checks for writes by other processes, for clients of /changes',
   }),
-  deletionHooks: setting('DELETION_HOOKS', oneOf(DELETION_HOOKS), {
+  deletionHooks: setting('DELETION_HOOKS', oneOf(DELETION_HOOK_MODES), {
     default: 'required',
     help: '`required` consults hook-runner before deleting a minion. Use `off` if there is no hook-runner',
   }),

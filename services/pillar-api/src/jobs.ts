@@ -20,20 +20,20 @@ import {
   findOldTasks,
   findOldTokens,
 } from './expiry/find-expired.ts';
-import type { ValueGenerator } from './generated-values/generator.ts';
+import type { GeneratedValueScheduler } from './generated-values/generator.ts';
 import type { HealthExaminer } from './health/examine.ts';
 import { updateTokenExpiryMetric } from './health/token-expiry.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
-import type { StateEvidence } from './minions/states/evidence.ts';
+import type { StateReliabilityMonitor } from './minions/states/evidence.ts';
 import type { RewrapWorker } from './secrets/rewrap/worker.ts';
-import type { StreamCapacity } from './service-events/stream-capacity.ts';
+import type { StreamCapacityManager } from './service-events/stream-capacity.ts';
 import type { DeliveryDeps } from './subscriptions/deliver.ts';
-import type { Subscriptions } from './subscriptions/exchange.ts';
-import { toSharedLease } from './subscriptions/groups.ts';
+import type { ExchangeGateway } from './subscriptions/exchange.ts';
+import { toSharedLegacyLease } from './subscriptions/groups.ts';
 import { createFailureReporters, deliverEvents } from './subscriptions/jobs.ts';
-import type { TaskStates } from './tasks/task-states.ts';
+import type { TaskStatePublisher } from './tasks/task-states.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** The leases kept in the store. Their names must not change, because two versions share them during an upgrade. */
@@ -64,17 +64,17 @@ export type JobDeps = {
   dateGuard: DateGuard;
   memberships: MembershipRepair;
   relay: OutboxRelay;
-  taskStates: TaskStates;
+  taskStates: TaskStatePublisher;
   changes: ChangeStreams;
   retention: HistoryRetention;
   rewrap: RewrapWorker;
-  generator: ValueGenerator;
-  subscriptions: Subscriptions;
-  streamCapacity: StreamCapacity;
+  generator: GeneratedValueScheduler;
+  subscriptions: ExchangeGateway;
+  streamCapacity: StreamCapacityManager;
   denials: DenialLimit;
   auditor: Auditor;
   examine: HealthExaminer;
-  evidence: StateEvidence;
+  evidence: StateReliabilityMonitor;
   telemetry: Telemetry;
   wakeDelivery(): void;
   /** Resolves to true when there is nothing left to do. */
@@ -297,7 +297,7 @@ export function eventJobs(
     deliverEvents: {
       everyMs: 1000,
       when: () => config.apiRole !== 'api' && subscriptions.getDeliveryDeps() !== undefined,
-      lease: toSharedLease(leases.delivery),
+      lease: toSharedLegacyLease(leases.delivery),
       run: ({ signal }) =>
         subscriptions.closeAfter(
           deliverEvents(subscriptions.getDeliveryDeps() as DeliveryDeps, leases.delivery, signal),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretFields, zImportReport, zProblemDocument } from '@colonnade/contracts';
+import { secretFieldRegistry, zImportReport, zProblemDocument } from '@colonnade/contracts';
 import { z } from 'zod';
 import { allRoutes } from '../src/routes/index.generated.ts';
 
@@ -29,7 +29,7 @@ function collectFields(
   fields: FieldNames,
   seen = new Set<z.ZodType>(),
 ): void {
-  if (secretFields.get(schema) !== undefined) return void fields.secret.push(name);
+  if (secretFieldRegistry.get(schema) !== undefined) return void fields.secret.push(name);
   if (seen.has(schema)) return;
   seen.add(schema);
   const visit = (inner: unknown, fieldName = name) =>

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import {
   BULK_MEDIA_TYPES,
-  COLLECTIONS_KEY,
+  COLLECTIONS_PILLAR_PATH,
   type Effects,
-  ESTATE_SOURCE,
+  ESTATE_EVENT_SOURCE,
   EVENTS_STREAM,
   SECRET_MASK,
 } from '@colonnade/contracts';
@@ -228,7 +228,7 @@ function assertEffects(
     assert.ok(!broken.includes(key), `the preview says that ${key} breaks`);
     // The model merges only values.
     const rows = (effects?.changes ?? []).filter(
-      ({ path, minions }) => path !== COLLECTIONS_KEY && minions.includes(key),
+      ({ path, minions }) => path !== COLLECTIONS_PILLAR_PATH && minions.includes(key),
     );
     assert.deepEqual(Object.fromEntries(rows.map((row) => [row.path, row.after])), difference);
   }
@@ -253,7 +253,7 @@ function readEvents({ bus }: ApiWorld, startClock: number, endClock: number): Pr
   return waitFor('the last event', async () => {
     const events = (await readStream(bus, EVENTS_STREAM))
       .map(({ data }) => JSON.parse(String(data)))
-      .filter(({ source, clock }) => source === ESTATE_SOURCE && Number(clock) > startClock);
+      .filter(({ source, clock }) => source === ESTATE_EVENT_SOURCE && Number(clock) > startClock);
     if (!events.some(({ clock }) => Number(clock) === endClock)) return undefined;
     const changeEvents = events.filter(
       ({ clock, type }) => Number(clock) < endClock && !type.includes('.proposal.'),

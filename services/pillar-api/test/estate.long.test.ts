@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import { ColonnadeError, eventSubject, mergerExplain } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
 import {
@@ -519,7 +519,7 @@ describe('the estate over HTTP', () => {
       winner: { pid: String(created.pid), ...target },
       overrode: [],
     }));
-    const tooLarge = createRoute(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
+    const tooLarge = createBusRoute(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
       if (omit_values !== true)
         throw new ColonnadeError('too_large', 'the answer is too large for one message');
       return { clock: Number(created.clock), ...request, pillarenv, scopes: ['base'], keys };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import {
   ColonnadeError,
-  kmsReseal,
+  kmsResealMovedSecrets,
   kmsRewrap,
   kmsSeal,
   type PillarContext,
@@ -19,7 +19,7 @@ import {
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { createGrantSigner } from '../src/auth/authenticate.ts';
-import { createKms, type Kms } from '../src/kms/kms.ts';
+import { createKmsClient, type KmsClient } from '../src/kms/kms.ts';
 import { rewrapRows } from '../src/secrets/rewrap/step.ts';
 
 type Fault = (items: Item[]) => Item[];
@@ -53,14 +53,14 @@ function corruptField(item: Item, field: string): Item {
  */
 describe('a key service that returns wrong responses', () => {
   let world: ApiWorld;
-  let healthyKms: Kms;
-  let createFaultyKms: (subject: string, fault: Fault) => Kms;
+  let healthyKms: KmsClient;
+  let createFaultyKms: (subject: string, fault: Fault) => KmsClient;
   before(async () => {
     world = await startApiWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
     const bus = await world.bus.connectAs('pillar-api');
-    healthyKms = createKms(bus);
+    healthyKms = createKmsClient(bus);
     createFaultyKms = (subject, fault) =>
-      createKms({
+      createKmsClient({
         request: async (endpoint, message, call) => {
           const reply = await bus.request(endpoint, message, call);
           if (endpoint.subject !== subject) return reply;
@@ -102,7 +102,7 @@ describe('a key service that returns wrong responses', () => {
         value: sealed[i] as Value,
       }));
       await assertRefuses(
-        createFaultyKms(kmsReseal.subject, fault).reseal(buildPrincipal(), moves, newCall()),
+        createFaultyKms(kmsResealMovedSecrets.subject, fault).reseal(buildPrincipal(), moves, newCall()),
       );
     });
 

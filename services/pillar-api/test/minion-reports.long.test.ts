@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { estateRecordOutcomes, estateTotals, startCall } from '@colonnade/contracts';
+import { estateRecordRequestOutcomes, estateTotals, startCall } from '@colonnade/contracts';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -20,7 +20,7 @@ const merger = await world.bus.connectAs('pillar-merger');
 function reportFailure() {
   const failure = { fault: 'data', code: 'internal', reason: CAUSE } as const;
   const outcomes = [{ master: 'm1', id: 'web', at_ms: Date.now(), ...failure }];
-  return merger.request(estateRecordOutcomes, { outcomes, served: [] }, startCall(30_000));
+  return merger.request(estateRecordRequestOutcomes, { outcomes, served: [] }, startCall(30_000));
 }
 
 test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes reports after a reload", async () => {

@@ -10,7 +10,7 @@ import {
   type Mutation,
 } from '@colonnade/estate-store';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   createCollectionTree,
   createOutlineResolver,
   getInventoryGrains,
@@ -18,21 +18,21 @@ import {
   matchesRule,
   mergeScopes,
   resolveScopes,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { fromPlain } from '@colonnade/value';
-import type { CoverageLookup } from '../src/effects/coverage.ts';
+import type { CollectionCoverageLookup } from '../src/effects/coverage.ts';
 import { findEffects } from '../src/effects/effects.ts';
 import { readEstateDiff } from '../src/effects/estate-diff.ts';
 import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
-import { pickSnapshot } from '../src/estate/read-snapshot.ts';
+import { readPartialSnapshot } from '../src/estate/read-snapshot.ts';
 import { draftSchema } from '../src/estate/schema-form.ts';
 import { createBrokenReferenceCheck } from '../src/health/broken-references.ts';
 import { parseRule } from '../src/minions/membership/rule.ts';
-import { findRecipeGains } from '../src/pipeline/checks/recipes.ts';
-import { completeMemberships } from '../src/pipeline/memberships.ts';
+import { findMinionsGainingRecipes } from '../src/pipeline/checks/recipes.ts';
+import { addRuleMembershipChanges } from '../src/pipeline/memberships.ts';
 import { createSchemaEngine } from '../src/schemas/schema-engine.ts';
 import {
   buildPasswordRecipe,
@@ -171,7 +171,7 @@ async function toMutations(store: EstateStore, [writes, mutation]: Step): Promis
 }
 
 async function describeEffects(store: EstateStore, references: ReferenceCache, mutations: Mutation[]) {
-  let getCoverage: CoverageLookup | undefined;
+  let getCoverage: CollectionCoverageLookup | undefined;
   const warnings: string[] = [];
   const effects = await findEffects(store, references, mutations, {
     schemas,
@@ -204,7 +204,9 @@ function toJson(value: unknown): string {
 
 /** Merges every minion's whole pillar, and counts those that have a broken reference. */
 async function countBroken(store: EstateStore): Promise<number> {
-  const tree = createCollectionTree((await pickSnapshot(store, { collections: true })).collections ?? []);
+  const tree = createCollectionTree(
+    (await readPartialSnapshot(store, { collections: true })).collections ?? [],
+  );
   const envs = ['auto', ...((await store.getMaster('m'))?.envs ?? []).map((env) => `auto,${env}`)];
   let count = 0;
   for (const minionRecord of (await store.listMinions({}, FULL_PAGE)).rows) {
@@ -212,10 +214,10 @@ async function countBroken(store: EstateStore): Promise<number> {
     let problemCount = 0;
     for (const env of envs) {
       const { scopes } = resolveScopes(env, minionRecord, tree);
-      const snapshot = await pickSnapshot(store, { scopes });
-      const keys = toLayeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
+      const snapshot = await readPartialSnapshot(store, { scopes });
+      const keys = toLayeredPillarKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
       const options = {
-        facts: buildMinionFacts('m', minionRecord.id),
+        facts: buildMinionNameFacts('m', minionRecord.id),
         grains,
         assumeGenerated: true,
         maxProblems: 100,
@@ -234,7 +236,7 @@ async function countBroken(store: EstateStore): Promise<number> {
 
 /** Evaluates every rule for every minion. */
 async function assertMembershipsCurrent(store: EstateStore): Promise<void> {
-  const { collections = [] } = await pickSnapshot(store, { collections: true });
+  const { collections = [] } = await readPartialSnapshot(store, { collections: true });
   for (const minionRecord of (await store.listMinions({}, FULL_PAGE)).rows) {
     const inventory = await store.getInventory('m', minionRecord.id);
     const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
@@ -271,7 +273,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
   const seen = new Set<string>();
 
   for (const sampledStep of fc.sample(step, getCaseCount(3000))) {
-    const completed = await completeMemberships(store, await toMutations(store, sampledStep), {});
+    const completed = await addRuleMembershipChanges(store, await toMutations(store, sampledStep), {});
     const mutations = [...completed.mutations, ...completed.ruled.mutations];
     if (mutations.length === 0) continue;
 
@@ -285,7 +287,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
     await using view = await store.openView();
     const change = await readEstateDiff(view, mutations);
     const listGains = async (candidate: typeof change) =>
-      (await Array.fromAsync(findRecipeGains(view, candidate), toJson)).sort();
+      (await Array.fromAsync(findMinionsGainingRecipes(view, candidate), toJson)).sort();
     const gains = await listGains(change);
     assert.deepEqual(gains, await listGains({ ...change, movesScopes: true }));
 
@@ -383,7 +385,7 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
   const createHealthCheck = (mutation: Mutation) => () => estate.write([mutation]).then(checkReferences);
   const createGainsCheck = (mutation: Mutation) => async () => {
     await using view = await store.openView();
-    return await Array.fromAsync(findRecipeGains(view, await readEstateDiff(view, [mutation])));
+    return await Array.fromAsync(findMinionsGainingRecipes(view, await readEstateDiff(view, [mutation])));
   };
   const roleWrite = createPillar('role0', 'copy', { '!ref': 'app0:site' });
   const operations = {

@@ -4,12 +4,12 @@ import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonn
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { previewFacts } from '../src/approvals/facts.ts';
+import { previewProtectedMinionEffects } from '../src/approvals/facts.ts';
 import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
 import type { ReferenceCache } from '../src/effects/reference-cache.ts';
-import { createNamedActor } from '../src/estate/pipeline-types.ts';
+import { createRequestlessActor } from '../src/estate/pipeline-types.ts';
 import { buildMembershipWrite } from '../src/minions/membership/reconcile.ts';
-import { compareRecords } from '../src/pipeline/records.ts';
+import { buildRecordChanges } from '../src/pipeline/records.ts';
 
 /** `store` and `writerStore` share one file, the way that two processes do. Only `writerStore` writes. */
 export async function openTestEstate() {
@@ -88,12 +88,12 @@ export async function findApprovalFacts(
 ) {
   const preview = async ({ watch }: WatchedChange) => ({
     mutations,
-    records: await compareRecords(store, mutations),
+    records: await buildRecordChanges(store, mutations),
     ruled: buildMembershipWrite([]),
     effects: await findEffects(store, references, mutations, { watch }),
   });
-  type FactsDeps = Parameters<typeof previewFacts>[0];
+  type FactsDeps = Parameters<typeof previewProtectedMinionEffects>[0];
   const deps = { estate: { store, preview }, references, config: {} } as unknown as FactsDeps;
-  const change = { door: 'pillar', actor: createNamedActor('ann'), mutations } as const;
-  return (await previewFacts(deps, change, Number.MAX_SAFE_INTEGER)).facts;
+  const change = { door: 'pillar', actor: createRequestlessActor('ann'), mutations } as const;
+  return (await previewProtectedMinionEffects(deps, change, Number.MAX_SAFE_INTEGER)).facts;
 }

@@ -7,7 +7,7 @@ import {
   cloudEventType,
   decodeTree,
   ESTATE_EVENT_TYPES,
-  EVENT_DATA,
+  EVENT_DATA_SCHEMAS,
   encodeTree,
   OPERATIONS,
   type Operation,
@@ -222,7 +222,7 @@ describe('the served document', () => {
     };
     for (const type of [...ESTATE_EVENT_TYPES, 'key.rotated', 'generation.finished'] as const) {
       await waitFor(`an event ${cloudEventType(type)}`, async () => (await fetchEventData(type)).length > 0);
-      const schema: z.ZodType = EVENT_DATA[type];
+      const schema: z.ZodType = EVENT_DATA_SCHEMAS[type];
       // Decoding drops unknown fields and fills in missing facts, so only data that fits exactly comes back the same.
       for (const data of await fetchEventData(type))
         assert.equal(

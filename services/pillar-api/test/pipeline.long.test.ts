@@ -16,7 +16,7 @@ import {
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { toRecordChange } from '../src/bulk/planned-record.ts';
 import { toAuditChange } from '../src/estate/audit-changes.ts';
-import type { EntryPoint } from '../src/estate/pipeline-types.ts';
+import type { ChangeEntryPoint } from '../src/estate/pipeline-types.ts';
 import { isCheckEnforced } from '../src/pipeline/entry-points.ts';
 import { serveFakeHooks } from './deletion-hooks.ts';
 
@@ -642,7 +642,7 @@ describe('the table of entry points matches what the API rejects', () => {
       return response;
     };
   /** Each scenario ends with a change through its entry point that gives the invalid pillar to a minion. */
-  const STEPS_BY_ENTRY_POINT: Partial<Record<EntryPoint, (scenario: Scenario) => Promise<Row>>> = {
+  const STEPS_BY_ENTRY_POINT: Partial<Record<ChangeEntryPoint, (scenario: Scenario) => Promise<Row>>> = {
     pillar: chainSteps(join, write),
     git: chainSteps(join, async ({ id, outline: form }) =>
       (await addRepository(id))('apply', [
@@ -683,7 +683,7 @@ describe('the table of entry points matches what the API rejects', () => {
         const { detail = 'accepted' } = await runSteps({ id, outline });
         assert.match(
           String(detail),
-          isCheckEnforced(entryPoint as EntryPoint, check) ? refusal : /^accepted$/u,
+          isCheckEnforced(entryPoint as ChangeEntryPoint, check) ? refusal : /^accepted$/u,
         );
       });
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import { AUDIT_STREAM, ColonnadeError, mergerExplain, type PastMemberships } from '@colonnade/contracts';
 import {
   type ApiWorld,
@@ -47,7 +47,7 @@ describe("a preview's request to a merger", () => {
       is_secret: true,
     });
     const merger = await world.bus.connectAs('pillar-merger');
-    const echoRoute = createRoute(mergerExplain, async (request) => {
+    const echoRoute = createBusRoute(mergerExplain, async (request) => {
       requests.push(request);
       if (request.past !== undefined) throw new ColonnadeError('too_large', 'the answer is too large');
       const { master, minion_id, pillarenv, changes = [] } = request;

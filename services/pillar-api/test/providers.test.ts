@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { zSignInSettings } from '@colonnade/contracts';
-import { createSignInCheck } from '@colonnade/identity';
+import { createSignInVerifier } from '@colonnade/identity';
 import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import { createRelyingParty } from '../src/auth/relying-party.ts';
 
@@ -26,7 +26,7 @@ test("the manual's claims give a name and a role at each provider", async () => 
     const [name_claim, groups_claim] = row.replaceAll(/[` ]/gu, '').split('|').slice(4);
     const roles = [{ group: GROUP, role: 'editor' }];
     const people = { issuer: issuer.url, client_id: 'colonnade', name_claim, groups_claim, roles };
-    const check = createSignInCheck(zSignInSettings.parse({ url: 'https://pillars.example', people }));
+    const check = createSignInVerifier(zSignInSettings.parse({ url: 'https://pillars.example', people }));
     issuer.userInfo = { sub: '42', ...userInfo };
     const token = await issuer.sign({ sub: '42', ...claims });
     const signedIn = await check({ token, accessToken: 'access' }, null, Date.now());

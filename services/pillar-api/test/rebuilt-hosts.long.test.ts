@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import {
   BULK_MEDIA_TYPES,
-  estateGenerate,
+  estateGenerateMinionValues,
   estateRegisterMinion,
-  kmsFields,
+  kmsChangeSecretFields,
   startCall,
 } from '@colonnade/contracts';
 import { type ApiWorld, startApiWorld } from '@colonnade/test-support/pillar-api/harness';
@@ -106,7 +106,7 @@ describe('a generated value does not come back after its minion was deleted', ()
     await rebuild('refused');
     const editor = { ...(await world.createToken(['editor'])), url: world.api.url };
     const observer = await world.bus.connectObserver();
-    const requests = observer.subscribe(kmsFields.subject);
+    const requests = observer.subscribe(kmsChangeSecretFields.subject);
     await observer.flush();
     const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
     const preview = await sendOk(admin, 'POST /scopes/restore', { ...body, dry_run: true });
@@ -159,7 +159,7 @@ describe('a generated value does not come back after its minion was deleted', ()
     const merger = await world.bus.connectAs('pillar-merger');
     const findMinionPillar = async (pillarName: string) => {
       const request = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
-      await merger.request(estateGenerate, request, startCall(30_000));
+      await merger.request(estateGenerateMinionValues, request, startCall(30_000));
       const { items } = await sendOk(admin, 'POST /pillars/list', { master: 'edge', minion_id: 'five' });
       return (
         (items as JsonRow[]).find((item) => item.name === pillarName) ?? assert.fail(JSON.stringify(items))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { connectInspector, DONE } from '@colonnade/bus';
+import { connectInspector, DONE_VERDICT } from '@colonnade/bus';
 import {
   decode,
   EVENTS_DEAD_STREAM,
@@ -12,8 +12,8 @@ import {
   LIMITS,
   OPERATIONS,
   SERVICE_EVENTS_STREAM,
+  serviceEventHooksConsumer,
   serviceEventSubject,
-  serviceHooksConsumer,
   startCall,
   WORKLOAD_LIFETIME_S,
   zCloudEvent,
@@ -33,7 +33,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeJwt } from 'jose';
 import { listRefusedEvents } from '../src/service-events/refused-events.ts';
-import { createStreamCapacity } from '../src/service-events/stream-capacity.ts';
+import { createStreamCapacityManager } from '../src/service-events/stream-capacity.ts';
 
 const MIB = 1024 * 1024;
 const CANARY = 'canary-4711';
@@ -169,14 +169,14 @@ describe('outside services', () => {
     const stop = new AbortController();
     const reader = await world.bus.connectAs('hook-runner');
     const reading = reader.consume(
-      serviceHooksConsumer,
+      serviceEventHooksConsumer,
       {
         pull: () => ({ maxMessages: 10, maxBytes: MIB, waitMs: 200, fillMs: 0 }),
         confirm: true,
         onFailure: () => {},
         handle: async (batch) => {
           seen.push(...batch.map(({ payload }) => decode(zCloudEvent, payload).id));
-          return batch.map(() => DONE);
+          return batch.map(() => DONE_VERDICT);
         },
       },
       stop.signal,
@@ -512,7 +512,7 @@ describe('outside services', () => {
     const { token } = await createIdentity();
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;
-    const capacity = createStreamCapacity({
+    const capacity = createStreamCapacityManager({
       requestBudgetMs: 5000,
       bus: {
         ...apiBus,

@@ -4,14 +4,14 @@ import { hash, randomBytes, randomUUID } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   BOOTSTRAP_SUB,
-  kmsDeleteReader,
-  kmsPutReader,
+  kmsDeleteGrantKey,
+  kmsRegisterGrantKey,
   kmsSignIn,
-  kmsTradeToken,
+  kmsTradeTokenForSignIn,
   LIMITS,
   startCall,
 } from '@colonnade/contracts';
@@ -256,8 +256,8 @@ describe('a person', () => {
     const bob = expectCreated(await redeem(idToken));
     assert.match(String(toPlainBody(await redeem(idToken)).detail), /used already/u);
     const other = await signInPerson('bob', 'staff');
-    const foreignSignOut = await createSigner(bob)(kmsDeleteReader, { token_id: other.id });
-    await assert.rejects(apiBus.request(kmsDeleteReader, foreignSignOut, startCall(5000)), {
+    const foreignSignOut = await createSigner(bob)(kmsDeleteGrantKey, { token_id: other.id });
+    await assert.rejects(apiBus.request(kmsDeleteGrantKey, foreignSignOut, startCall(5000)), {
       code: 'forbidden',
     });
     assert.equal((await createClient(bob.token).send('DELETE', '/sign-in')).status, 204);
@@ -277,8 +277,8 @@ describe('a person', () => {
       await Promise.all([first, second, other].map(({ token }) => fetchStatus(token))),
       [401, 401, 200],
     );
-    const lateRequest = await createSigner(second)(kmsDeleteReader, { token_id: other.id });
-    await assert.rejects(apiBus.request(kmsDeleteReader, lateRequest, startCall(5000)), {
+    const lateRequest = await createSigner(second)(kmsDeleteGrantKey, { token_id: other.id });
+    await assert.rejects(apiBus.request(kmsDeleteGrantKey, lateRequest, startCall(5000)), {
       code: 'unauthorized',
     });
   });
@@ -359,8 +359,10 @@ test('both services enforce the prefix and maximum lifetime of new API tokens', 
     { expires_at_ms: null },
     { expires_at_ms: Date.now() + 91 * 86_400_000 },
   ]) {
-    const request = await signGrant(kmsPutReader, { ...reader, ...change });
-    await assert.rejects(apiBus.request(kmsPutReader, request, startCall(5000)), { code: 'unprocessable' });
+    const request = await signGrant(kmsRegisterGrantKey, { ...reader, ...change });
+    await assert.rejects(apiBus.request(kmsRegisterGrantKey, request, startCall(5000)), {
+      code: 'unprocessable',
+    });
   }
 });
 
@@ -410,8 +412,8 @@ describe("the console's cookie", () => {
       assert.ok(!(await readFile(file)).includes(token));
     const prolong = async () =>
       apiBus.request(
-        kmsTradeToken,
-        await createSigner(traded)(kmsTradeToken, createKeyFields()),
+        kmsTradeTokenForSignIn,
+        await createSigner(traded)(kmsTradeTokenForSignIn, createKeyFields()),
         startCall(5000),
       );
     await assert.rejects(prolong(), { code: 'forbidden' });
@@ -463,7 +465,7 @@ test('a forged response from crypto-kms grants no role', async () => {
   await world.kms.kill('SIGTERM');
   const forger = await world.bus.connectAs('crypto-kms');
   const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
-  await using _serving = await forger.serve(service, [createRoute(kmsSignIn, async () => ({}))]);
+  await using _serving = await forger.serve(service, [createBusRoute(kmsSignIn, async () => ({}))]);
   assertProblem(await redeem(await signIdToken('eve', ['guests'])), 403, 'forbidden');
   assertProblem(await signInJob('gitlab', GITHUB), 401, 'unauthorized');
   const eve = await signInPerson('eve', 'staff');

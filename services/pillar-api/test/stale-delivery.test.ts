@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import type { JobRound } from '../../../packages/service-kit/src/jobs/index.ts';
+import type { JobRoundContext } from '../../../packages/service-kit/src/jobs/index.ts';
 import { serveSubscriber } from '../src/subscriptions/deliver.ts';
 import { SOURCE_STREAMS, type Subscriber } from '../src/subscriptions/subscriber.ts';
 
@@ -24,7 +24,7 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
 /** Serves a webhook under the subscription `id`, while the store has the subscription `current`. */
-function serve(service: string, id: string, round: JobRound) {
+function serve(service: string, id: string, round: JobRoundContext) {
   const start = Object.fromEntries(SOURCE_STREAMS.map((source) => [source, { seq: 0, atMs: 0 }]));
   const subscriber = { service, id, wants: { events: ['shop:*'], webhook }, start } as Subscriber;
   const deps = {

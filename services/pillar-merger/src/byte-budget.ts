@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { createBacklogTracker } from './bridge/in-flight.ts';
+import { createWaitTimeTracker } from './bridge/in-flight.ts';
 
 /** One request's share of the budget. Disposing releases the share and cancels any wait. */
 export type Reservation = Disposable & {
@@ -31,7 +31,7 @@ const createMemoryTimeoutError = () =>
 
 export function createByteBudget(maxBytes: number): ByteBudget {
   const waiters = new Set<Waiter>();
-  const waits = createBacklogTracker();
+  const waits = createWaitTimeTracker();
   let totalBytes = 0;
   let emptied: PromiseWithResolvers<void> | undefined;
 

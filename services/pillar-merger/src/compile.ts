@@ -1,9 +1,9 @@
 import {
   type CallContext,
-  COLLECTIONS_KEY,
+  COLLECTIONS_PILLAR_PATH,
   ColonnadeError,
   formatQuantity,
-  isStopName,
+  isExportStopPillarName,
   LIMITS,
   type mergerCompile,
   splitKeyOrder,
@@ -11,27 +11,27 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateLookup } from '@colonnade/merge';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   createOutlineResolver,
   hasOutlineLayer,
   hasPolicyDefinitions,
   isHiddenKey,
   isSecretStandIn,
-  type LayeredKey,
+  type LayeredPillarKey,
   type MergedRecords,
-  type MinionFacts,
+  type MinionNameFacts,
   mergeValues,
   type PillarenvPolicy,
   planMerge,
-  toLayeredKeys,
+  toLayeredPillarKeys,
   toResolveError,
   withPolicies,
 } from '@colonnade/merge';
 import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
-import { readGrains } from './read-grains.ts';
-import { buildSecretSources } from './serve-generation.ts';
+import { readReferencedGrains } from './read-grains.ts';
+import { snapshotSecretLayers } from './serve-generation.ts';
 
 type CompileRequest = z.output<typeof mergerCompile.request>;
 type CompileResponse = z.output<typeof mergerCompile.response>;
@@ -39,7 +39,7 @@ type CompileItem = CompileResponse['items'][number];
 
 type Deps = { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy };
 /** The values that references can read under `colonnade`. */
-type MinionContext = { facts: MinionFacts; grains: ValueObject | undefined };
+type MinionContext = { facts: MinionNameFacts; grains: ValueObject | undefined };
 /** An item and its size in the response. */
 type SizedItem = { item: CompileItem; bytes: number };
 
@@ -83,8 +83,8 @@ function compileMinion(
     const plan = planMerge(view, request, policy);
     if (plan.kind === 'merged') {
       const context = {
-        facts: buildMinionFacts(master, minionId),
-        grains: readGrains(view, request, plan.merged),
+        facts: buildMinionNameFacts(master, minionId),
+        grains: readReferencedGrains(view, request, plan.merged),
       };
       return buildSizedItem(plan, context, view.master(master)?.serve === 'generation');
     }
@@ -109,12 +109,12 @@ function buildSizedItem(
   servesGeneration: boolean,
 ): SizedItem {
   let bytes = ERROR_BYTES;
-  const keys = toLayeredKeys(merged);
+  const keys = toLayeredPillarKeys(merged);
   const compiled = buildCompiledPillar(merged, keys, context);
   // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
-  if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_KEY] = collections;
+  if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
   const result = servesGeneration
-    ? { ...compiled, sources: buildSecretSources(merged, context.grains) }
+    ? { ...compiled, sources: snapshotSecretLayers(merged, context.grains) }
     : compiled;
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
@@ -135,7 +135,7 @@ function toFailedItem({ code, message }: ColonnadeError): CompileItem {
 
 function buildCompiledPillar(
   merged: MergedRecords,
-  keys: readonly LayeredKey[],
+  keys: readonly LayeredPillarKey[],
   context: MinionContext,
 ): { pillar: ValueObject; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
@@ -163,7 +163,7 @@ function buildCompiledPillar(
  * retries
  */
 function resolveWithPlaceholders(
-  keys: readonly LayeredKey[],
+  keys: readonly LayeredPillarKey[],
   context: MinionContext,
 ): [name: string, value: Value][] {
   const deliveredKeys = keys.filter((key) => hasOutlineLayer(key) && !isHiddenKey(key));
@@ -172,7 +172,7 @@ function resolveWithPlaceholders(
   const { resolve, problems } = createOutlineResolver((name) => byName.get(name), context);
   const values = deliveredKeys.map(({ name }): [string, Value] => [name, resolve(name).value]);
   const [problem] = problems;
-  if (problem === undefined) return values.filter(([name]) => !isStopName(name));
+  if (problem === undefined) return values.filter(([name]) => !isExportStopPillarName(name));
   const error = toResolveError(problem);
   throw problem.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;
 }

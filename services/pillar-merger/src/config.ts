@@ -13,7 +13,7 @@ import {
   logSettings,
   milliseconds,
   oneOf,
-  opsSettings,
+  opsServerSettings,
   optionalSecretSetting,
   optionalSetting,
   plainText,
@@ -100,7 +100,7 @@ export const mergerSettings = {
   }),
   ...auditPolicySettings,
   ...busSettings('pillar-merger'),
-  ...opsSettings(8083),
+  ...opsServerSettings(8083),
   ...logSettings,
 };
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, type ErrorCode, LIMITS, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { mergeScopes, toLayeredKeys } from '@colonnade/merge';
+import { mergeScopes, toLayeredPillarKeys } from '@colonnade/merge';
 import { decryptSecrets, listSecretRecords, type RequestDecryption } from './decrypt-secrets.ts';
 
 const requester = { token: 't', master: 'm1', minionId: 'web-1' };
@@ -31,7 +31,9 @@ function buildPillar(
 function listMergedSecrets(...records: PillarRecord[]) {
   const scopes = [...new Set(records.map(({ pillarenv }) => pillarenv))];
   return listSecretRecords(
-    toLayeredKeys(mergeScopes(scopes, (scope) => records.filter((record) => record.pillarenv === scope))),
+    toLayeredPillarKeys(
+      mergeScopes(scopes, (scope) => records.filter((record) => record.pillarenv === scope)),
+    ),
   );
 }
 

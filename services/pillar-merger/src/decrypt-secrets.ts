@@ -1,27 +1,27 @@
-import { isOverMaxPayload } from '@colonnade/bus';
+import { isMaxPayloadError } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
   type ErrorCode,
   getSealedPart,
   hasEncMarker,
-  type kmsOpenForMerger,
+  type kmsDecryptForMerger,
   LIMITS,
   restoreKeyOrder,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { type LayeredKey, needsDecryption } from '@colonnade/merge';
+import { type LayeredPillarKey, needsDecryption } from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 
-type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
+type OpenRequest = z.output<typeof kmsDecryptForMerger.request>;
 type OpenItem = OpenRequest['items'][number];
 /** Asks crypto-kms to decrypt one batch. */
 export type RequestDecryption = (
   request: OpenRequest,
   call: CallContext,
-) => Promise<z.output<typeof kmsOpenForMerger.response>>;
+) => Promise<z.output<typeof kmsDecryptForMerger.response>>;
 
 /** The master and minion of a merge. The KMS checks the token itself. */
 export type SecretRequester = { token: string; master: string; minionId: string };
@@ -30,7 +30,7 @@ export type SecretRequester = { token: string; master: string; minionId: string 
 const FRAME_BYTES = 16 * 1024;
 
 /** Returns only the secrets that the minion receives, so that overridden ones stay encrypted. */
-export function listSecretRecords(keys: readonly LayeredKey[]): readonly PillarRecord[] {
+export function listSecretRecords(keys: readonly LayeredPillarKey[]): readonly PillarRecord[] {
   const secrets: PillarRecord[] = [];
   for (const { layers } of keys)
     for (const record of layers) if (needsDecryption(record)) secrets.push(record);
@@ -102,7 +102,7 @@ const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
 /** Maps transient errors to `kms_unavailable` and all others to `kms_refused`. The message keeps the original code. */
 export function toKmsError(error: ColonnadeError): ColonnadeError {
   // The fault lies with a NATS setting, which the message names.
-  if (isOverMaxPayload(error)) return error;
+  if (isMaxPayloadError(error)) return error;
   const code = TRANSIENT_CODES.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms could not decrypt the secrets: ${error.code}`, {
     cause: error,

@@ -11,8 +11,8 @@ import {
 } from '@colonnade/contracts';
 import {
   digestInventory,
-  type EstateQuery,
   type EstateReader,
+  type EstateSnapshotQuery,
   type EstateStore,
   type Mutation,
   openSqliteReader,
@@ -21,7 +21,7 @@ import {
 import { planMerge } from '@colonnade/merge';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { createEstateCache, type EstateCache } from './estate-cache.ts';
-import { readGrains } from './read-grains.ts';
+import { readReferencedGrains } from './read-grains.ts';
 
 let dir: TempDir;
 let store: EstateStore;
@@ -64,8 +64,8 @@ after(async () => {
 async function openCache(overrides: Partial<Parameters<typeof createEstateCache>[0]> = {}) {
   const reader = await openSqliteReader({ path: `${dir.path}/estate.sqlite` });
   readers.push(reader);
-  const queries: EstateQuery[] = [];
-  const snapshot = (query: EstateQuery) => {
+  const queries: EstateSnapshotQuery[] = [];
+  const snapshot = (query: EstateSnapshotQuery) => {
     queries.push(query);
     return reader.snapshot(query);
   };
@@ -199,7 +199,7 @@ test('a read that began before a write is not used for a merge that began after 
   const gate = Promise.withResolvers<void>();
   let reads = 0;
   // The first read returns data from before the write, but finishes after it.
-  const snapshot = async (query: EstateQuery) => {
+  const snapshot = async (query: EstateSnapshotQuery) => {
     const first = reads++ === 0;
     const result = await reader.snapshot(query);
     if (first) await gate.promise;
@@ -243,7 +243,7 @@ test('reads fail with unavailable while the store is down or too slow, and recov
   let mode: 'away' | 'slow' | 'here' = 'away';
   const reader = await openSqliteReader({ path: `${dir.path}/estate.sqlite` });
   readers.push(reader);
-  const snapshot = async (query: EstateQuery) => {
+  const snapshot = async (query: EstateSnapshotQuery) => {
     if (mode === 'away') throw new ColonnadeError('unavailable', 'away');
     if (mode === 'slow') await new Promise(() => {});
     return reader.snapshot(query);
@@ -297,7 +297,7 @@ test("an inventory's digest outlasts other writes, but follows each change to th
 });
 
 test('a role that cannot read inventories skips digests, but still fails a reference to a grain', async () => {
-  const snapshot = async (query: EstateQuery) => {
+  const snapshot = async (query: EstateSnapshotQuery) => {
     if (query.inventories) throw new ColonnadeError('misconfigured', 'the MongoDB user lacks a privilege');
     return await store.snapshot(query);
   };
@@ -319,7 +319,7 @@ test('an inventory is read only for a pillar that refers to a grain, and again a
   const readMinionGrains = async () => {
     const { result } = await cache.read(call(), (view) => {
       const plan = planMerge(view, request, 'entitled');
-      return plan.kind === 'merged' ? readGrains(view, request, plan.merged) : undefined;
+      return plan.kind === 'merged' ? readReferencedGrains(view, request, plan.merged) : undefined;
     });
     return result && { ...result };
   };

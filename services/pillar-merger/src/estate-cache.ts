@@ -1,10 +1,16 @@
 import { type CallContext, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
-import type { ChangeKey, Clock, EstateQuery, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
+import type {
+  ChangeKey,
+  Clock,
+  EstateReader,
+  EstateSnapshot,
+  EstateSnapshotQuery,
+} from '@colonnade/estate-store';
 import { withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
 import {
-  attemptCompute,
+  attemptComputeFromCache,
   buildEstateQuery,
   type CachedView,
   type ComputeAttempt,
@@ -59,14 +65,14 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
     async read(call, compute, { fresh } = { fresh: false }) {
       // The first attempt discovers which pieces are needed. Its result is used if the read shows that none has
       // changed.
-      let lastAttempt = attemptCompute(pieceCache.get, compute);
+      let lastAttempt = attemptComputeFromCache(pieceCache.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
         const force = fresh || round > CACHED_ROUNDS;
         await withSpan('store read', { kind: 'client' }, () =>
           withTimeout(queue.join(lastAttempt.used.keys(), force), remainingMs(call), createStoreTimeoutError),
         );
         if (lastAttempt.hasMissingPieces || !isAttemptCurrent(lastAttempt, pieceCache.get))
-          lastAttempt = attemptCompute(pieceCache.get, compute);
+          lastAttempt = attemptComputeFromCache(pieceCache.get, compute);
         if (!lastAttempt.hasMissingPieces)
           return { clock: pieceCache.clock(), result: lastAttempt.outcome() };
       }
@@ -140,7 +146,7 @@ function createPieceCache(options: EstateCacheOptions) {
 /** The MongoDB role of releases before 0.4 can't read inventories. The store warns about it, and we skip the digests. */
 async function readPieces(
   { reader }: EstateCacheOptions,
-  query: EstateQuery,
+  query: EstateSnapshotQuery,
   keys: readonly EstatePieceKey[],
 ): Promise<EstateSnapshot> {
   try {
@@ -279,14 +285,14 @@ export function createByteLru<K extends string, V extends NonNullable<unknown>>(
 
 const WATCH_TIMEOUT_MS = 1000;
 
-export type MasterWatch = {
+export type MasterListWatch = {
   /** Call this when the estate's masters may have changed. */
   markChanged(): void;
   /** Reads the estate's clock, so that a new master is noticed even when no requests arrive. */
   poll(estate: Pick<EstateCache, 'refresh'>, bridge: { refreshMasters(): Promise<void> }): Promise<void>;
 };
 
-export function createMasterWatch(): MasterWatch {
+export function createMasterListWatch(): MasterListWatch {
   let hasChanged = false;
   return {
     markChanged() {

@@ -4,8 +4,8 @@ import {
   type Clock,
   type CollectionRecord,
   digestInventory,
-  type EstateQuery,
   type EstateSnapshot,
+  type EstateSnapshotQuery,
   type InventoryRecord,
   type MasterRecord,
   type MinionRecord,
@@ -83,7 +83,7 @@ export function listInvalidatedPieces(key: ChangeKey): readonly EstatePieceKey[]
  * Runs a computation on the cached pieces and records which ones it used. A missing piece reads as empty, which
  * invalidates the outcome, but `used` then shows what to fetch before the next attempt.
  */
-export function attemptCompute<T>(
+export function attemptComputeFromCache<T>(
   lookup: (key: EstatePieceKey) => EstatePiece | undefined,
   compute: (view: CachedView) => T,
 ): ComputeAttempt<T> {
@@ -153,7 +153,10 @@ function listNamesWithPrefix(keys: readonly EstatePieceKey[], prefix: string): s
   return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
 }
 
-export function buildEstateQuery(since: Clock | undefined, keys: readonly EstatePieceKey[]): EstateQuery {
+export function buildEstateQuery(
+  since: Clock | undefined,
+  keys: readonly EstatePieceKey[],
+): EstateSnapshotQuery {
   const listNames = (prefix: string) => listNamesWithPrefix(keys, prefix);
   const inventories = [...new Set([...listNames('inventory:'), ...listNames('digest:')])];
   return {
@@ -170,7 +173,7 @@ export function buildEstateQuery(since: Clock | undefined, keys: readonly Estate
 /** Splits a snapshot into pieces. A record that doesn't exist also gets a piece, so that its absence is cached. */
 export function splitSnapshot(
   keys: readonly EstatePieceKey[],
-  query: EstateQuery,
+  query: EstateSnapshotQuery,
   snapshot: EstateSnapshot,
 ): readonly LoadedPiece[] {
   const scopes = query.scopes.map((scope): LoadedPiece => {

@@ -5,10 +5,10 @@ import {
   formatQuantity,
   LIMITS,
   type mergerExplain,
-  missingRecordOptions,
-  type Origin,
+  missingRecordErrorOptions,
   type PastMemberships,
-  type PastScope,
+  type PastScopeContents,
+  type PillarOrigin,
   SECRET_MASK,
   type UnsavedChange,
 } from '@colonnade/contracts';
@@ -115,11 +115,11 @@ function requireCollections(view: EstateLookup, collections: readonly string[]):
   throw new ColonnadeError(
     'bad_request',
     'collections: there is no such collection',
-    missingRecordOptions('collection', 'collections'),
+    missingRecordErrorOptions('collection', 'collections'),
   );
 }
 
-function toOrigin(record: PillarRecord): Origin {
+function toOrigin(record: PillarRecord): PillarOrigin {
   const { tgtType, tgtId, pillarenv } = record;
   const origin = { pid: getSavedPid(record), tgt_type: tgtType, tgt_id: tgtId, pillarenv };
   return isUnsaved(record) ? { ...origin, change: record.change } : origin;
@@ -131,7 +131,7 @@ export type HypotheticalState = {
   /** Replaces the minion's memberships. */
   collections?: readonly string[] | undefined;
   /** Past versions of scopes. If given, no other scope is read. */
-  past?: readonly PastScope[] | undefined;
+  past?: readonly PastScopeContents[] | undefined;
 };
 
 /** A record as an unsaved change would leave it, with the index of that change. Only the caller knows its value. */
@@ -182,7 +182,7 @@ function isUnsaved(record: PillarRecord): record is UnsavedRecord {
 /** Placeholder authors and timestamps, which don't affect a merge. */
 const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-function createPastScopeReader(past: readonly PastScope[]): EstateLookup['scope'] {
+function createPastScopeReader(past: readonly PastScopeContents[]): EstateLookup['scope'] {
   const scopes = new Map(past.map(({ pillarenv, pillars }) => [pillarenv, pillars]));
   return (pillarenv) => {
     const pillars = scopes.get(pillarenv);

@@ -1,31 +1,31 @@
 import {
   type CallContext,
   ColonnadeError,
-  type estateGenerate,
+  type estateGenerateMinionValues,
   readOutline,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   BASE_ENV,
-  buildMinionFacts,
+  buildMinionNameFacts,
   createOutlineResolver,
+  dropUnreferencedHiddenKeys,
   hasOutlineLayer,
   isHiddenKey,
   type MarkerProblem,
   type MergedRecords,
-  selectNeededKeys,
-  toLayeredKeys,
+  toLayeredPillarKeys,
   toResolveError,
 } from '@colonnade/merge';
-import { GENERATED_PREFIX } from '@colonnade/value/outline';
+import { GENERATED_PILLAR_PREFIX } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
 /** Asks pillar-api to generate a minion's missing values. */
 export type RequestGeneratedValues = (
-  request: z.output<typeof estateGenerate.request>,
+  request: z.output<typeof estateGenerateMinionValues.request>,
   call: CallContext,
-) => Promise<z.output<typeof estateGenerate.response>>;
+) => Promise<z.output<typeof estateGenerateMinionValues.response>>;
 
 type MinionRequest = { token: string; master: string; minionId: string };
 type PlannedMerge = { plan: { merged: MergedRecords; envs: readonly string[]; fromGeneration: boolean } };
@@ -35,7 +35,7 @@ type PlannedMerge = { plan: { merged: MergedRecords; envs: readonly string[]; fr
  * again. This happens before any secret is decrypted, so the merge has only one audit record.
  * @throws ColonnadeError `value_invalid` if a value cannot be generated, `unavailable`, or whatever `read` throws
  */
-export async function planWithGenerated<P extends PlannedMerge>(
+export async function planMergeWithGeneratedValues<P extends PlannedMerge>(
   request: MinionRequest,
   read: () => Promise<P>,
   requestValues: RequestGeneratedValues,
@@ -75,14 +75,14 @@ function findMissingValues(
   { master, minionId }: MinionRequest,
 ): { problem: MarkerProblem; names: string[]; problemNames: string[] } | undefined {
   if (!hasUngeneratedReferences(merged)) return undefined;
-  const keys = new Map(selectNeededKeys(toLayeredKeys(merged)).map((key) => [key.name, key]));
+  const keys = new Map(dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged)).map((key) => [key.name, key]));
   const listMissingNames = (layers: readonly PillarRecord[]) =>
     layers.flatMap(listGeneratedNames).filter((name) => !merged.has(name));
   const names = [...new Set([...keys.values()].flatMap(({ layers }) => listMissingNames(layers)))];
   if (names.length === 0) return undefined;
   // A deep merge may override a recipe, so ask the resolver whether the value is really needed.
   const resolver = createOutlineResolver((name) => keys.get(name), {
-    facts: buildMinionFacts(master, minionId),
+    facts: buildMinionNameFacts(master, minionId),
     grains: 'supposed',
   });
   for (const key of keys.values()) if (hasOutlineLayer(key) && !isHiddenKey(key)) resolver.resolve(key.name);
@@ -107,7 +107,7 @@ const generatedNamesCache = new WeakMap<PillarRecord, readonly string[]>();
 function listGeneratedNames(record: PillarRecord): readonly string[] {
   let names = generatedNamesCache.get(record);
   if (names === undefined) {
-    names = [...listReferencedNames(record)].filter((name) => name.startsWith(GENERATED_PREFIX));
+    names = [...listReferencedNames(record)].filter((name) => name.startsWith(GENERATED_PILLAR_PREFIX));
     generatedNamesCache.set(record, names);
   }
   return names;

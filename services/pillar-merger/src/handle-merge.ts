@@ -1,4 +1,4 @@
-import type { MergeRecord } from '@colonnade/audit';
+import type { MergeAuditSpan } from '@colonnade/audit';
 import {
   type CallContext,
   ColonnadeError,
@@ -8,25 +8,29 @@ import {
 } from '@colonnade/contracts';
 import type { EstateLookup } from '@colonnade/merge';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   buildPillar,
+  dropUnreferencedHiddenKeys,
   type MergePlan,
   type PillarenvPolicy,
   planMerge,
-  selectNeededKeys,
-  toLayeredKeys,
+  toLayeredPillarKeys,
   withPolicies,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
-import type { OpenFromBundles } from './bundles/open.ts';
+import type { BundledSecretDecryptor } from './bundles/open.ts';
 import { decryptSecrets, listSecretRecords, type RequestDecryption } from './decrypt-secrets.ts';
 import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
-import { planWithGenerated, type RequestGeneratedValues } from './generated-values.ts';
-import { readGrains } from './read-grains.ts';
-import { type FetchAcceptedPillar, fetchAcceptedKeys, shouldServeGeneration } from './serve-generation.ts';
-import type { VerifyToken } from './verify-token.ts';
+import { planMergeWithGeneratedValues, type RequestGeneratedValues } from './generated-values.ts';
+import { readReferencedGrains } from './read-grains.ts';
+import {
+  type FetchAcceptedPillar,
+  fetchAcceptedPillarKeys,
+  shouldServeGeneration,
+} from './serve-generation.ts';
+import type { VerifyMasterToken } from './verify-token.ts';
 
 export type MergeRequest = {
   token: string;
@@ -53,15 +57,15 @@ export type MergeResult = {
 
 export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
-  verifyToken: VerifyToken;
-  openFromBundles: OpenFromBundles;
+  verifyToken: VerifyMasterToken;
+  openFromBundles: BundledSecretDecryptor;
   requestDecryption: RequestDecryption;
   fetchAcceptedPillar: FetchAcceptedPillar;
   requestGeneratedValues: RequestGeneratedValues;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
-  beginRecord: (request: MergeRequest) => MergeRecord;
+  beginRecord: (request: MergeRequest) => MergeAuditSpan;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
 };
@@ -87,7 +91,12 @@ export async function handleMerge(
 ): Promise<MergeResult> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
-  const { clock, plan } = await planWithGenerated(request, readPlan, deps.requestGeneratedValues, call);
+  const { clock, plan } = await planMergeWithGeneratedValues(
+    request,
+    readPlan,
+    deps.requestGeneratedValues,
+    call,
+  );
   await deps.reserve?.(estimateMergeBytes(plan.merged));
   const {
     keys,
@@ -95,9 +104,9 @@ export async function handleMerge(
     collections = plan.collections,
     ...served
   } = plan.fromGeneration
-    ? await fetchAcceptedKeys(request, plan.merged, deps.fetchAcceptedPillar, call)
-    : { keys: toLayeredKeys(plan.merged), grains: plan.grains, collections: undefined };
-  const requiredKeys = selectNeededKeys(keys);
+    ? await fetchAcceptedPillarKeys(request, plan.merged, deps.fetchAcceptedPillar, call)
+    : { keys: toLayeredPillarKeys(plan.merged), grains: plan.grains, collections: undefined };
+  const requiredKeys = dropUnreferencedHiddenKeys(keys);
   const secrets = listSecretRecords(requiredKeys);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it.
@@ -113,7 +122,7 @@ export async function handleMerge(
   }
   const { pillar, marked } = buildPillar(
     requiredKeys,
-    buildMinionFacts(request.master, request.minionId),
+    buildMinionNameFacts(request.master, request.minionId),
     plaintexts,
     grains,
   );
@@ -138,7 +147,7 @@ async function planOrRegister(
       );
       if (plan.kind !== 'merged') return plan;
       const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
-      const grains = fromGeneration ? undefined : readGrains(view, request, plan.merged);
+      const grains = fromGeneration ? undefined : readReferencedGrains(view, request, plan.merged);
       return { ...plan, fromGeneration, grains };
     });
   let { clock, result } = await read();

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, LIMITS, type MinionOutcome } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, type MinionRequestOutcome } from '@colonnade/contracts';
 import { toKmsError } from './decrypt-secrets.ts';
 import { type CompletedRequest, createOutcomeReporter } from './outcomes.ts';
 
 function start() {
   const world = { nowMs: 1000, dropped: 0, waiting: [] as number[], isDown: false, whileSending() {} };
-  const sent: MinionOutcome[] = [];
+  const sent: MinionRequestOutcome[] = [];
   const masters: string[] = [];
   const outcomes = createOutcomeReporter({
     async sendReport(report) {

@@ -1,13 +1,13 @@
 import {
   type BridgeErrorCode,
   type CallContext,
-  COMPARE_EVENT,
+  COMPARE_PILLAR_EVENT,
   ColonnadeError,
   clipText,
-  type estateRecordOutcomes,
+  type estateRecordRequestOutcomes,
   LIMITS,
   type MinionFailureKind,
-  type MinionOutcome,
+  type MinionRequestOutcome,
   parseEnv,
   startCall,
 } from '@colonnade/contracts';
@@ -40,7 +40,10 @@ export type OutcomeReporter = {
 };
 
 type Deps = {
-  sendReport(report: z.output<typeof estateRecordOutcomes.request>, call: CallContext): Promise<unknown>;
+  sendReport(
+    report: z.output<typeof estateRecordRequestOutcomes.request>,
+    call: CallContext,
+  ): Promise<unknown>;
   onDropped(): void;
   /** Called with the number of unsent outcomes after each round, and with 0 once the earlier ones are all sent. */
   onWaiting(count: number): void;
@@ -60,7 +63,7 @@ export function createOutcomeReporter({
   onWaiting,
   nowMs = Date.now,
 }: Deps): OutcomeReporter {
-  const unsent = new Map<string, MinionOutcome>();
+  const unsent = new Map<string, MinionRequestOutcome>();
   const lastServedMs = new Map<string, number>();
   /** Each master's unregistered minions since the last complete round. */
   const unknownMinions = new Map<string, Set<string>>();
@@ -76,7 +79,10 @@ export function createOutcomeReporter({
     return true;
   }
 
-  async function sendBatch(batch: readonly [string, MinionOutcome][], budgetMs: number): Promise<void> {
+  async function sendBatch(
+    batch: readonly [string, MinionRequestOutcome][],
+    budgetMs: number,
+  ): Promise<void> {
     const masters = Array.from(lastServedMs, ([master, at_ms]) => ({ master, at_ms }));
     await sendReport({ outcomes: batch.map(([, outcome]) => outcome), served: masters }, startCall(budgetMs));
     // Keep whatever was replaced in the meantime.
@@ -126,13 +132,13 @@ export function createOutcomeReporter({
 }
 
 /** Returns a channel's telemetry, with each request's outcome also recorded in `outcomes`. */
-export function withBridgeOutcomes<E extends { outcome(outcome: EntryOutcome): void }>(
+export function withBridgeOutcomeRecording<E extends { outcome(outcome: EntryOutcome): void }>(
   telemetry: E,
   outcomes: OutcomeReporter,
 ): E {
   const outcome = (entryOutcome: EntryOutcome): void => {
     telemetry.outcome(entryOutcome);
-    if (entryOutcome.request?.event === COMPARE_EVENT) return;
+    if (entryOutcome.request?.event === COMPARE_PILLAR_EVENT) return;
     const { entry, request, code, durationMs, error, answer, wasAnswered } = entryOutcome;
     if (request === undefined || wasAnswered) return;
     // The master sends the inventory and asks again.
@@ -143,8 +149,8 @@ export function withBridgeOutcomes<E extends { outcome(outcome: EntryOutcome): v
   return { ...telemetry, outcome };
 }
 
-/** Like `withBridgeOutcomes`, for Salt.Box's channel. */
-export function withSaltBoxOutcomes<
+/** Like `withBridgeOutcomeRecording`, for Salt.Box's channel. */
+export function withSaltBoxOutcomeRecording<
   E extends { ended(request: SaltBoxRequest, outcome: SaltBoxOutcome): void },
 >(telemetry: E, outcomes: OutcomeReporter): E {
   const ended = (request: SaltBoxRequest, outcome: SaltBoxOutcome): void => {
@@ -167,10 +173,10 @@ function isTaskRequest({ pillarenv, error }: CompletedRequest): boolean {
   return error?.reason === 'foreign_pillarenv' ? areTasks.includes(true) : !areTasks.includes(false);
 }
 
-function toMinionOutcome(completion: CompletedRequest, at_ms: number): MinionOutcome {
+function toMinionOutcome(completion: CompletedRequest, at_ms: number): MinionRequestOutcome {
   const { master, minionId: id, code, answer } = completion;
   const pillarenv = clipText(completion.pillarenv, MAX_TEXT_CHARS);
-  const outcome: MinionOutcome =
+  const outcome: MinionRequestOutcome =
     code !== 'ok' || answer === undefined
       ? { master, id, at_ms, pillarenv, ...classifyFailure(completion) }
       : { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };

@@ -1,12 +1,12 @@
 import {
+  dropUnreferencedHiddenKeys,
   type EstateLookup,
   getInventoryGrains,
   listGrainPaths,
   listPillarGrainPaths,
   type MergedRecords,
   pickGrains,
-  selectNeededKeys,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 
@@ -14,13 +14,13 @@ import type { ValueObject } from '@colonnade/value';
  * Returns the grains that a minion's pillar refers to. If there are none, returns undefined without reading the
  * inventory.
  */
-export function readGrains(
+export function readReferencedGrains(
   view: Pick<EstateLookup, 'inventory'>,
   { master, minionId }: { master: string; minionId: string },
   merged: MergedRecords,
 ): ValueObject | undefined {
   if (!hasGrainReferences(merged)) return undefined;
-  const paths = listGrainPaths(selectNeededKeys(toLayeredKeys(merged)));
+  const paths = listGrainPaths(dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged)));
   return paths.length === 0
     ? undefined
     : pickGrains(getInventoryGrains(view.inventory(master, minionId)), paths);

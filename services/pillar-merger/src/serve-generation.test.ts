@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { buildMinionFacts, buildPillar, selectNeededKeys } from '@colonnade/merge';
+import { buildMinionNameFacts, buildPillar, dropUnreferencedHiddenKeys } from '@colonnade/merge';
 import { stringifyOrdered, type Value } from '@colonnade/value';
-import { fetchAcceptedKeys } from './serve-generation.ts';
+import { fetchAcceptedPillarKeys } from './serve-generation.ts';
 
 const buildStoredValue = (value: Value, hidden = false) =>
   joinOutline({ $enc: { ct_b64: 'same' } }, { value, hidden });
@@ -19,14 +19,14 @@ async function serve(outlines: Record<string, Value>, records: Partial<PillarRec
   }));
   const live = new Map((records as PillarRecord[]).map((winner) => [winner.name, { winner, overrode: [] }]));
   const minion = { master: 'm1', minionId: 'web-1' };
-  const { keys } = await fetchAcceptedKeys(
+  const { keys } = await fetchAcceptedPillarKeys(
     minion,
     live,
     async () => ({ pillar: {}, sources }),
     startCall(60_000),
   );
   return stringifyOrdered(
-    buildPillar(selectNeededKeys(keys), buildMinionFacts('m1', 'web-1'), new Map()).pillar,
+    buildPillar(dropUnreferencedHiddenKeys(keys), buildMinionNameFacts('m1', 'web-1'), new Map()).pillar,
   );
 }
 

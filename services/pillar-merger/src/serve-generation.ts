@@ -1,10 +1,10 @@
 import {
-  type AcceptedPillar,
   type CallContext,
-  COLLECTIONS_KEY,
+  COLLECTIONS_PILLAR_PATH,
   ColonnadeError,
   copyOutline,
   getSealedPart,
+  type HookAcceptedPillar,
   hasEncMarker,
   hasOutline,
   parseEnv,
@@ -14,11 +14,11 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateLookup } from '@colonnade/merge';
 import {
-  type LayeredKey,
+  dropUnreferencedHiddenKeys,
+  type LayeredPillarKey,
   type MergedRecords,
   resolveScopes,
-  selectNeededKeys,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { getDefinitionKind } from '@colonnade/policies';
 import { orderedKeys, type Value, type ValueObject } from '@colonnade/value';
@@ -32,7 +32,7 @@ const GRAINS_SOURCE = '';
 export type FetchAcceptedPillar = (
   minion: { master: string; minion_id: string },
   call: CallContext,
-) => Promise<AcceptedPillar>;
+) => Promise<HookAcceptedPillar>;
 
 /**
  * Whether a request for these scopes is answered from a generation. This is always false for an unregistered minion.
@@ -59,8 +59,8 @@ export function shouldServeGeneration(
  * Returns the data that a generation stores so that its secrets and outlines still resolve after the estate has
  * changed.
  */
-export function buildSecretSources(merged: MergedRecords, grains: ValueObject | undefined): SecretSources {
-  const sources: SecretSources = selectNeededKeys(toLayeredKeys(merged))
+export function snapshotSecretLayers(merged: MergedRecords, grains: ValueObject | undefined): SecretSources {
+  const sources: SecretSources = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged))
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => ({
@@ -83,14 +83,14 @@ export function buildSecretSources(merged: MergedRecords, grains: ValueObject | 
  * has no `collections`.
  * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
  */
-export async function fetchAcceptedKeys(
+export async function fetchAcceptedPillarKeys(
   { master, minionId }: Minion,
   live: MergedRecords,
   fetchAccepted: FetchAcceptedPillar,
   call: CallContext,
 ): Promise<{
   generation: string;
-  keys: LayeredKey[];
+  keys: LayeredPillarKey[];
   grains: ValueObject | undefined;
   collections: string[] | undefined;
 }> {
@@ -108,17 +108,17 @@ export async function fetchAcceptedKeys(
   const pillar = accepted.pillar as ValueObject;
   // Hidden names appear only in the sources.
   const names = new Set([...orderedKeys(pillar), ...sources.keys()]);
-  names.delete(COLLECTIONS_KEY);
-  const keys = [...names].map((name): LayeredKey => {
+  names.delete(COLLECTIONS_PILLAR_PATH);
+  const keys = [...names].map((name): LayeredPillarKey => {
     const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
     return { name, strategy, layers: layers.map((layer) => buildLayerRecord(name, layer, live)) };
   });
   const taskKeys = [...live]
     .filter(([name, { winner }]) => isTaskScope(winner.pillarenv) && getDefinitionKind(name) === undefined)
-    .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
+    .map(([name, { winner }]): LayeredPillarKey => ({ name, strategy: 'whole', layers: [winner] }));
   const byName = new Map([...keys, ...taskKeys].map((key) => [key.name, key]));
-  const collections = pillar[COLLECTIONS_KEY] as string[] | undefined;
+  const collections = pillar[COLLECTIONS_PILLAR_PATH] as string[] | undefined;
   return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains, collections };
 }
 

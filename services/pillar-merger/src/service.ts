@@ -1,46 +1,46 @@
-import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, createBusFitnessChecks, createRoute } from '@colonnade/bus';
+import { type Auditor, beginMergeAuditSpan, openAuditor } from '@colonnade/audit';
+import { type Bus, connectService, createBusFitnessChecks, createBusRoute } from '@colonnade/bus';
 import {
-  estateGenerate,
-  estateRecordOutcomes,
+  estateGenerateMinionValues,
+  estateRecordRequestOutcomes,
   estateRegisterMinion,
-  hooksAccepted,
+  hooksGetAcceptedPillar,
+  kmsDecryptForMerger,
   kmsJwks,
-  kmsOpenForMerger,
   LIMITS,
   mergerCompile,
   mergerExplain,
-  mergerRefresh,
+  mergerRequestMinionRefresh,
   type ServiceVitals,
 } from '@colonnade/contracts';
 import { type EstateReader, openEstateReader } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
-import { createKeySet } from '@colonnade/identity';
+import { createKmsPublicKeyCache } from '@colonnade/identity';
 import {
-  createHealth,
   createMetrics,
   createOpsServer,
+  createReadinessTracker,
   type Logger,
   type RunningService,
 } from '@colonnade/service-kit';
 import { type FitnessMonitor, startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
-import { withReadiness } from '@colonnade/service-kit/vitals';
-import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
+import { withReadinessVitals } from '@colonnade/service-kit/vitals';
+import { checkCaFile, checkKeyPair, monitorFileValidity } from '@colonnade/service-kit/watch-files';
 import { createRefusalRecorder, type RefusalRecorder } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createRedisMemberWatch } from './bridge/members.ts';
-import type { RedisAddress } from './bridge/redis.ts';
-import { createRedisRefusalWatch } from './bridge/redis-refusals.ts';
+import type { RedisConnectionConfig } from './bridge/redis.ts';
+import { createRefusedMasterWatch } from './bridge/redis-refusals.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
-import { createBundleOpener } from './bundles/open.ts';
+import { createBundledSecretDecryptor } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
 import { compilePillars } from './compile.ts';
 import { listConfigWarnings, type MergerConfig } from './config.ts';
-import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
+import { createEstateCache, createMasterListWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
-import { createStatusForwarder, type ForwardStatus } from './forward-status.ts';
+import { createMasterStatusForwarder, type ForwardMasterStatus } from './forward-status.ts';
 import { handleMergeWithRetry, type MergeDeps, registerMinion } from './handle-merge.ts';
 import { withHedgedRequests } from './hedged-requests.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
@@ -49,13 +49,13 @@ import type { MergeHandler } from './merge-handler.ts';
 import {
   createOutcomeReporter,
   type OutcomeReporter,
-  withBridgeOutcomes,
-  withSaltBoxOutcomes,
+  withBridgeOutcomeRecording,
+  withSaltBoxOutcomeRecording,
 } from './outcomes.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
-import { createTokenVerifier } from './verify-token.ts';
-import { createMergerVitals, type MergerVitals } from './vitals.ts';
+import { createMasterTokenVerifier } from './verify-token.ts';
+import { createMergerVitalsTracker, type MergerVitalsTracker } from './vitals.ts';
 
 export type Merger = RunningService & { url: string };
 
@@ -71,14 +71,14 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const { logger } = deps;
   const metrics = createMetrics('pillar-merger');
   const telemetry = createTelemetry(logger, metrics);
-  const health = createHealth();
+  const health = createReadinessTracker();
   const warn = (warning: string): void => logger.warn({}, warning);
   listConfigWarnings(config).forEach(warn);
 
   await using resources = new AsyncDisposableStack();
   const bus = resources.use(await connectService('pillar-merger', config, logger, metrics));
   resources.use(
-    watchFiles(metrics, [
+    monitorFileValidity(metrics, [
       [config.redisCaFile, checkCaFile],
       [config.redisCertFile, (file) => checkKeyPair(file, config.redisKeyFile)],
       [config.saltBoxRedisCaFile, checkCaFile],
@@ -87,7 +87,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     ]),
   );
   const reader = resources.use(await openEstateReader(getEstateLocation(config), warn));
-  const masters = createMasterWatch();
+  const masters = createMasterListWatch();
   const estate = createEstateCache({
     reader,
     mode: config.cache,
@@ -99,12 +99,12 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = resources.use(createRefusalRecorder({ auditor, onError: telemetry.recordFailed }));
   const members = createRedisMemberWatch(toRedisAddress(config));
-  const redisRefusals = createRedisRefusalWatch(
+  const redisRefusals = createRefusedMasterWatch(
     toRedisAddress(config),
     () => bridge.recovery.streams.masters,
   );
   const outcomes = createOutcomeReporter({
-    sendReport: (report, call) => bus.request(estateRecordOutcomes, report, call),
+    sendReport: (report, call) => bus.request(estateRecordRequestOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWaiting,
   });
@@ -114,7 +114,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     redis_refusals: redisRefusals.list(),
     ...saltBox?.vitals(),
   });
-  const vitals = createMergerVitals(config, readChannelVitals);
+  const vitals = createMergerVitalsTracker(config, readChannelVitals);
   const handlers = createRequestHandlers(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
   const isStandingDown = (): boolean => fitness.isStandingDown();
@@ -137,7 +137,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   resources.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
-  const readVitals = withReadiness(health, async () => ({
+  const readVitals = withReadinessVitals(health, async () => ({
     ...(await vitals.read()),
     requests: await telemetry.countRequests(),
   }));
@@ -170,24 +170,24 @@ type BridgeDeps = {
   telemetry: Telemetry;
   refusals: RefusalRecorder;
   outcomes: OutcomeReporter;
-  vitals: MergerVitals;
+  vitals: MergerVitalsTracker;
   wakeSession(): void;
   isStandingDown(): boolean;
 };
 
 type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'isStandingDown'>;
 
-type BridgeHandlers = MergeHandler & { forwardStatus: ForwardStatus };
+type BridgeHandlers = MergeHandler & { forwardStatus: ForwardMasterStatus };
 
 function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): BridgeHandlers {
   const mergeDeps = createMergeDeps(config, deps);
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
     merge: (request, call, { reserve }) => handleMergeWithRetry(request, { ...mergeDeps, reserve }, call),
-    forwardStatus: createStatusForwarder({
+    forwardStatus: createMasterStatusForwarder({
       ...mergeDeps,
       send: (status, call) =>
-        deps.bus.request(estateRecordOutcomes, { outcomes: [], served: [], status }, call),
+        deps.bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], status }, call),
     }),
     async recordRefusal(refusal) {
       deps.telemetry.mergeRefused(refusal.code);
@@ -218,14 +218,14 @@ function listenToSaltBox(
       concurrency: config.concurrency,
       claimIdleMs: config.claimIdleMs,
       wake: (): void => jobs.subscribe.wake(),
-      telemetry: withSaltBoxOutcomes(telemetry.saltBox, outcomes),
+      telemetry: withSaltBoxOutcomeRecording(telemetry.saltBox, outcomes),
     }),
   );
   const jobs = resources.use(startJobs(saltBoxJobs(listener), telemetry));
   return listener;
 }
 
-function toRedisAddress(config: MergerConfig): RedisAddress {
+function toRedisAddress(config: MergerConfig): RedisConnectionConfig {
   const {
     redisUrl: url,
     redisUser: user,
@@ -273,7 +273,7 @@ function openBridge(
     }),
     wakeSession,
     isStandingDown,
-    telemetry: withBridgeOutcomes(telemetry, outcomes),
+    telemetry: withBridgeOutcomeRecording(telemetry, outcomes),
   });
 }
 
@@ -282,14 +282,14 @@ function createMergeDeps(
   { bus, auditor, estate, vitals }: MergeHandlerDeps,
 ): MergeDeps {
   const kms = withHedgedRequests(bus);
-  const keys = createKeySet({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
+  const keys = createKmsPublicKeyCache({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
     estate,
-    verifyToken: createTokenVerifier(keys, Date.now, vitals.recordTokenUse),
-    openFromBundles: createBundleOpener(kms, config.cacheBytes * BUNDLES_SHARE),
-    requestDecryption: (request, call) => kms.request(kmsOpenForMerger, request, call),
-    fetchAcceptedPillar: (minion, call) => bus.request(hooksAccepted, minion, call),
-    requestGeneratedValues: (request, call) => bus.request(estateGenerate, request, call),
+    verifyToken: createMasterTokenVerifier(keys, Date.now, vitals.recordTokenUse),
+    openFromBundles: createBundledSecretDecryptor(kms, config.cacheBytes * BUNDLES_SHARE),
+    requestDecryption: (request, call) => kms.request(kmsDecryptForMerger, request, call),
+    fetchAcceptedPillar: (minion, call) => bus.request(hooksGetAcceptedPillar, minion, call),
+    requestGeneratedValues: (request, call) => bus.request(estateGenerateMinionValues, request, call),
     registerMinion: (request, call) =>
       registerMinion(
         request,
@@ -297,7 +297,7 @@ function createMergeDeps(
         call,
       ),
     policy: config.pillarenvPolicy,
-    beginRecord: (request) => beginMergeRecord(auditor, request),
+    beginRecord: (request) => beginMergeAuditSpan(auditor, request),
   };
 }
 
@@ -328,13 +328,15 @@ function serveBus(
       onHandled: telemetry.handled,
     },
     [
-      createRoute(mergerExplain, (request, call) =>
+      createBusRoute(mergerExplain, (request, call) =>
         queueExplanation(call, () => explainMerge(request, deps, call)),
       ),
-      createRoute(mergerCompile, (request, call) =>
+      createBusRoute(mergerCompile, (request, call) =>
         queueCompile(call, () => compilePillars(request, deps, call)),
       ),
-      createRoute(mergerRefresh, async (request) => ({ entry: await bridge.addRefresh(request) })),
+      createBusRoute(mergerRequestMinionRefresh, async (request) => ({
+        entry: await bridge.addRefresh(request),
+      })),
     ],
   );
 }

@@ -8,14 +8,14 @@ import {
   JWKS_MAX_AGE_MS,
   type Jwks,
   MASTER_TOKEN_TYP,
-  masterSubject,
+  masterTokenSubject,
   WORKLOAD_AUDIENCE,
   WORKLOAD_TOKEN_TYP,
 } from '@colonnade/contracts';
-import { createKeySet } from '@colonnade/identity';
+import { createKmsPublicKeyCache } from '@colonnade/identity';
 import { assertMutantsRefused } from '@colonnade/test-support/fuzz';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { createTokenVerifier } from './verify-token.ts';
+import { createMasterTokenVerifier } from './verify-token.ts';
 
 type TokenOverrides = {
   typ?: string;
@@ -50,7 +50,7 @@ async function createKeys() {
   };
   const sign = async (overrides: TokenOverrides = {}): Promise<string> => {
     const { typ = MASTER_TOKEN_TYP, kid = 'k1', iss = IDENTITY_ISSUER, aud = BRIDGE_AUDIENCE } = overrides;
-    const { sub = masterSubject('m1'), exp = Math.floor(Date.now() / 1000) + 60 } = overrides;
+    const { sub = masterTokenSubject('m1'), exp = Math.floor(Date.now() / 1000) + 60 } = overrides;
     const { nbf = 0 } = overrides;
     const jti = 'jti' in overrides ? overrides.jti : 'token-1';
     const token = new SignJWT(jti === undefined ? {} : { jti })
@@ -79,7 +79,7 @@ const getErrorCode = async (work: Promise<unknown>): Promise<ErrorCode | undefin
 
 test('accepts only a token that the KMS signed for this master', async () => {
   const keys = await createKeys();
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
+  const verify = createMasterTokenVerifier(createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys }));
   assert.deepEqual(await verify(await keys.sign(), 'm1'), { tokenId: 'token-1' });
   const now = Math.floor(Date.now() / 1000);
   const invalidOverrides: TokenOverrides[] = [
@@ -87,7 +87,7 @@ test('accepts only a token that the KMS signed for this master', async () => {
     { nbf: now + 30 },
     { iss: 'someone' },
     { aud: 'crypto-kms' },
-    { sub: masterSubject('m2') },
+    { sub: masterTokenSubject('m2') },
     { sub: 'm1' },
     { jti: undefined },
     { exp: now - 60 },
@@ -107,7 +107,10 @@ test('accepts only a token that the KMS signed for this master', async () => {
 test('a cached token still expires, and is still valid for only one master', async () => {
   const keys = await createKeys();
   let nowMs = Date.now();
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }), () => nowMs);
+  const verify = createMasterTokenVerifier(
+    createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys }),
+    () => nowMs,
+  );
   const token = await keys.sign({ exp: Math.floor(nowMs / 1000) + 30 });
   await verify(token, 'm1');
   assert.equal(await getErrorCode(verify(token, 'm2')), 'unauthorized');
@@ -117,12 +120,16 @@ test('a cached token still expires, and is still valid for only one master', asy
 
 test('a new key costs one more fetch, and unknown keys cannot trigger many', async () => {
   const keys = await createKeys();
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 0 }));
+  const verify = createMasterTokenVerifier(
+    createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys, cooldownMs: 0 }),
+  );
   await verify(await keys.sign(), 'm1');
   await keys.add('k2');
   await verify(await keys.sign({ kid: 'k2' }), 'm1');
   assert.equal(keys.fetches(), 2);
-  const slow = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 60_000 }));
+  const slow = createMasterTokenVerifier(
+    createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys, cooldownMs: 60_000 }),
+  );
   await slow(await keys.sign(), 'm1');
   const before = keys.fetches();
   for (let i = 0; i < 20; i++)
@@ -132,7 +139,7 @@ test('a new key costs one more fetch, and unknown keys cannot trigger many', asy
 
 test('concurrent callers share one fetch of the keys', async () => {
   const keys = await createKeys();
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
+  const verify = createMasterTokenVerifier(createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys }));
   const token = await keys.sign();
   await Promise.all(Array.from({ length: 50 }, () => verify(token, 'm1')));
   assert.equal(keys.fetches(), 1);
@@ -141,7 +148,9 @@ test('concurrent callers share one fetch of the keys', async () => {
 test('fails with kms_unavailable until the keys are fetched, then works without the KMS', async () => {
   const keys = await createKeys();
   keys.setAway(true);
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 0, maxAgeMs: 0 }));
+  const verify = createMasterTokenVerifier(
+    createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys, cooldownMs: 0, maxAgeMs: 0 }),
+  );
   assert.equal(await getErrorCode(verify(await keys.sign(), 'm1')), 'kms_unavailable');
   keys.setAway(false);
   await verify(await keys.sign(), 'm1');
@@ -154,8 +163,8 @@ test("accepts a master's own identity in place of its token, under its enrollmen
   const { x } = await exportJWK(pair.publicKey);
   const jwk = { kty: 'OKP', crv: 'Ed25519', x: String(x), kid: 'w1', use: 'sig', alg: 'EdDSA' } as const;
   const issuer = 'https://colonnade.example';
-  const keys = createKeySet({ fetchKeys: async () => ({ issuer, keys: [jwk], master_kids: [] }) });
-  const verify = createTokenVerifier(keys);
+  const keys = createKmsPublicKeyCache({ fetchKeys: async () => ({ issuer, keys: [jwk], master_kids: [] }) });
+  const verify = createMasterTokenVerifier(keys);
   const sign = (workload: object, sub: string, sid?: string) =>
     new SignJWT({ colonnade: workload, ...(sid === undefined ? {} : { sid }) })
       .setProtectedHeader({ alg: 'EdDSA', typ: WORKLOAD_TOKEN_TYP, kid: 'w1' })
@@ -169,14 +178,14 @@ test("accepts a master's own identity in place of its token, under its enrollmen
       .sign(pair.privateKey);
   const master = { kind: 'master', master: 'm1' };
   const sid = 'enrolment-00000001';
-  const validToken = await sign(master, masterSubject('m1'), sid);
+  const validToken = await sign(master, masterTokenSubject('m1'), sid);
   assert.deepEqual(await verify(validToken, 'm1'), { tokenId: sid });
   assert.deepEqual(await verify(validToken, 'm1'), { tokenId: sid });
   assert.equal(await getErrorCode(verify(validToken, 'm2')), 'unauthorized');
   const task = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' };
   for (const invalidToken of [
-    await sign(master, masterSubject('m1')),
-    await sign(master, masterSubject('m2'), sid),
+    await sign(master, masterTokenSubject('m1')),
+    await sign(master, masterTokenSubject('m2'), sid),
     await sign(task, 'task:t1', sid),
     await sign({ kind: 'minion', master: 'm1', minion: 'web-1' }, 'minion:m1:web-1', sid),
   ])
@@ -185,8 +194,8 @@ test("accepts a master's own identity in place of its token, under its enrollmen
 
 test('rejects every mutation of a valid token, however it is encoded', async () => {
   const keys = await createKeys();
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
-  const genuine = [await keys.sign(), await keys.sign({ sub: masterSubject('m2') })];
+  const verify = createMasterTokenVerifier(createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys }));
+  const genuine = [await keys.sign(), await keys.sign({ sub: masterTokenSubject('m2') })];
   await verify(genuine[0] as string, 'm1');
   await assertMutantsRefused(genuine, (token) => verify(token, 'm1'), 1000);
 });
@@ -194,7 +203,9 @@ test('rejects every mutation of a valid token, however it is encoded', async () 
 test('a cached token is rejected once its key is removed', async () => {
   const keys = await createKeys();
   let now = 0;
-  const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, nowMs: () => now }));
+  const verify = createMasterTokenVerifier(
+    createKmsPublicKeyCache({ fetchKeys: keys.fetchKeys, nowMs: () => now }),
+  );
   const token = await keys.sign();
   await verify(token, 'm1');
   keys.drop('k1');
@@ -213,7 +224,7 @@ test('keys for identities and keys for master tokens are not interchangeable', a
       .setProtectedHeader({ alg: 'EdDSA', typ, kid: 'k' })
       .setIssuer(iss)
       .setAudience(aud)
-      .setSubject(masterSubject('m1'))
+      .setSubject(masterTokenSubject('m1'))
       .setJti('jti-of-one-token')
       .setIssuedAt()
       .setNotBefore(0)
@@ -226,7 +237,7 @@ test('keys for identities and keys for master tokens are not interchangeable', a
     [[], workloadToken, masterToken],
   ] as const) {
     const fetchKeys = async () => ({ issuer, keys: [jwk], master_kids: [...master_kids] });
-    const verify = createTokenVerifier(createKeySet({ fetchKeys }));
+    const verify = createMasterTokenVerifier(createKmsPublicKeyCache({ fetchKeys }));
     assert.equal(await getErrorCode(verify(validToken, 'm1')), undefined);
     assert.equal(await getErrorCode(verify(invalidToken, 'm1')), 'unauthorized');
   }

@@ -8,7 +8,7 @@ type MasterToken = Vitals['master_tokens'][number];
  * The merger's report for `colonnade health`: Redis's certificates, which bridge keys masters use, and when their
  * tokens expire.
  */
-export type MergerVitals = {
+export type MergerVitalsTracker = {
   recordTokenUse(token: MasterToken): void;
   recordKeyUse(use: BridgeKeyUse): void;
   /** Forgets the master's unknown key, because it has stopped sealing its requests. */
@@ -20,10 +20,10 @@ export type MergerVitals = {
 const IN_USE_MS = 86_400_000;
 
 /** @param readChannelVitals returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
-export function createMergerVitals(
+export function createMergerVitalsTracker(
   config: MergerConfig,
   readChannelVitals: () => ServiceVitals,
-): MergerVitals {
+): MergerVitalsTracker {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
   const saltBoxServers = saltBoxUrl.startsWith('rediss:')
     ? parseTlsServers("Salt.Box's Redis", saltBoxUrl, 6379)

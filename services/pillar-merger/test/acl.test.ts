@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import {
   BRIDGE_ALIVE_KEY,
+  BRIDGE_CONSUMER_GROUP,
   BRIDGE_FN_REPLY,
   BRIDGE_FN_REQUEST,
-  BRIDGE_GROUP,
   BRIDGE_MASTERS_KEY,
   bridgeRefreshKey,
   bridgeReplyKey,
@@ -24,9 +24,9 @@ import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
 import { addRefresh, loadFunctions, removeIdleConsumer } from '../src/bridge/functions.ts';
 import { removeDeadConsumers } from '../src/bridge/recovery.ts';
-import { createRedisRefusalWatch } from '../src/bridge/redis-refusals.ts';
-import { createReplyStore, type StoreReply } from '../src/bridge/replies.ts';
-import { createRequestStreams } from '../src/bridge/streams.ts';
+import { createRefusedMasterWatch } from '../src/bridge/redis-refusals.ts';
+import { createBatchingReplyWriter, type StoreReply } from '../src/bridge/replies.ts';
+import { createRequestStreamRegistry } from '../src/bridge/streams.ts';
 
 const password = randomBytes(12).toString('hex');
 const OWN_STREAM = bridgeRequestKey('m1');
@@ -64,10 +64,10 @@ before(async () => {
   master = connect(masterRedisUser('m1'), password);
   admin = connect(server.adminUser, server.adminPassword);
   await loadFunctions(merger);
-  storeReply = createReplyStore(merger);
+  storeReply = createBatchingReplyWriter(merger);
   await merger.set(BRIDGE_ALIVE_KEY, 'x');
   for (const key of [OWN_STREAM, FOREIGN_STREAM])
-    await merger.xgroup('CREATE', key, BRIDGE_GROUP, '0', 'MKSTREAM');
+    await merger.xgroup('CREATE', key, BRIDGE_CONSUMER_GROUP, '0', 'MKSTREAM');
 });
 after(async () => {
   for (const redis of [merger, master, admin]) redis.disconnect();
@@ -80,7 +80,7 @@ const request = (key = OWN_STREAM, max: number = LIMITS.bridgeQueueLength) =>
 test("a master's permissions are enough for everything it does", async () => {
   const id = String(await request());
   assert.match(id, /^\d+-\d+$/u);
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
   assert.equal(await storeReply(reply), true);
   assert.deepEqual(await master.blpop(bridgeReplyKey('m1', id), 1), [bridgeReplyKey('m1', id), 'the reply']);
@@ -88,7 +88,7 @@ test("a master's permissions are enough for everything it does", async () => {
 
 test('a merger without permission to acknowledge gets an error, and a broken stream fails only its own reply', async () => {
   const id = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
   await admin.acl('SETUSER', 'pillar-merger', '-xack');
   await assert.rejects(storeReply(reply), /can't run this command|no permissions/u);
@@ -126,8 +126,8 @@ const deniedCommands: readonly (readonly [what: string, ...command: string[]])[]
   ['a refresh made up through the function', 'FCALL', BRIDGE_FN_REQUEST, '1', REFRESH_STREAM, '10', '{}'],
   ['its refreshes, deleted', 'DEL', REFRESH_STREAM],
   ['a group on its refreshes', 'XGROUP', 'CREATE', REFRESH_STREAM, 'g', '0'],
-  ['the group', 'XREADGROUP', 'GROUP', BRIDGE_GROUP, 'me', 'STREAMS', OWN_STREAM, '>'],
-  ['an acknowledgement', 'XACK', OWN_STREAM, BRIDGE_GROUP, '1-1'],
+  ['the group', 'XREADGROUP', 'GROUP', BRIDGE_CONSUMER_GROUP, 'me', 'STREAMS', OWN_STREAM, '>'],
+  ['an acknowledgement', 'XACK', OWN_STREAM, BRIDGE_CONSUMER_GROUP, '1-1'],
   ['a stream under a reply key', 'XADD', bridgeReplyKey('m1', 'x'), '*', 'data', '{}'],
   ['its own stream, popped', 'LPOP', OWN_STREAM],
   ['a reply made up', 'RPUSH', bridgeReplyKey('m1', '1-1'), 'x'],
@@ -138,7 +138,7 @@ const deniedCommands: readonly (readonly [what: string, ...command: string[]])[]
     '2',
     OWN_STREAM,
     bridgeReplyKey('m1', '1-1'),
-    BRIDGE_GROUP,
+    BRIDGE_CONSUMER_GROUP,
     '1-1',
     '1',
     '1',
@@ -195,12 +195,12 @@ test('an entry is answered once, by the merger that acknowledges it, and never a
   const id = String(await request());
   const lateReply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'x' };
   assert.equal(await storeReply(lateReply), false, 'not delivered yet');
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   assert.equal(await storeReply({ ...lateReply, ttlMs: 0 }), false, 'late');
   assert.equal(await merger.exists(bridgeReplyKey('m1', id)), 0);
   assert.equal(await merger.xlen(OWN_STREAM), 0);
   const secondId = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const duplicateReplies = ['first', 'second'].map((text) =>
     storeReply({ ...lateReply, entryId: secondId, text }),
   );
@@ -211,7 +211,7 @@ test('an entry is answered once, by the merger that acknowledges it, and never a
 
 test('replies that are ready together take one call, and a broken stream fails no other reply', async () => {
   const ids = [String(await request()), String(await request())];
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   await admin.set(bridgeRequestKey('broken'), 'no stream');
   await admin.config('RESETSTAT');
   const reply = (master: string, entryId: string) =>
@@ -225,11 +225,12 @@ test('replies that are ready together take one call, and a broken stream fails n
 
 test('dead mergers are removed from the group, but not the current merger or any with pending work', async () => {
   await request();
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN_STREAM, '>');
-  for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, name);
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'dead-busy', 'STREAMS', OWN_STREAM, '>');
+  for (const name of ['dead', 'me'])
+    await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_CONSUMER_GROUP, name);
   const streams = { masters: ['m1'], update: async () => {}, repair: async () => {} };
   await removeDeadConsumers({ commands: merger, streams, consumer: 'me' }, 0);
-  const rows = (await admin.xinfo('CONSUMERS', OWN_STREAM, BRIDGE_GROUP)) as unknown[][];
+  const rows = (await admin.xinfo('CONSUMERS', OWN_STREAM, BRIDGE_CONSUMER_GROUP)) as unknown[][];
   const names = rows.map((row) => String(row[1]));
   assert.deepEqual(
     ['dead', 'dead-busy', 'me'].filter((name) => names.includes(name)),
@@ -240,7 +241,7 @@ test('dead mergers are removed from the group, but not the current merger or any
 test("a reply replaces anything that is already stored under the reply's key", async () => {
   const id = String(await request());
   await admin.xadd(bridgeReplyKey('m1', id), '*', 'made', 'up');
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'true' };
   assert.equal(await storeReply(reply), true);
   assert.deepEqual(await admin.lrange(bridgeReplyKey('m1', id), 0, -1), ['true']);
@@ -248,8 +249,8 @@ test("a reply replaces anything that is already stored under the reply's key", a
 
 test('a consumer is removed only if it has nothing pending and has been idle long enough', async () => {
   await request();
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'busy', 'STREAMS', OWN_STREAM, '>');
-  await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, 'idle');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'busy', 'STREAMS', OWN_STREAM, '>');
+  await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_CONSUMER_GROUP, 'idle');
   assert.equal(await removeIdleConsumer(merger, 'm1', 'busy', 0), false);
   assert.equal(await removeIdleConsumer(merger, 'm1', 'idle', 60_000), false);
   assert.equal(await removeIdleConsumer(merger, 'm1', 'nobody', 0), false);
@@ -258,7 +259,7 @@ test('a consumer is removed only if it has nothing pending and has been idle lon
 });
 
 test('a deleted master is read until its stream is empty and then forgotten, unless the estate is unreadable', async () => {
-  const streams = createRequestStreams(() => assert.fail(), 0);
+  const streams = createRequestStreamRegistry(() => assert.fail(), 0);
   const listKnownMasters = () => admin.hkeys(BRIDGE_MASTERS_KEY);
   await streams.update(merger, ['m1', 'm8', 'm9']);
   await admin.del(BRIDGE_MASTERS_KEY);
@@ -281,7 +282,7 @@ test('a deleted master is read until its stream is empty and then forgotten, unl
 
 test("a master's password alone is enough to fill its stream up to the limit and to pop its replies", async () => {
   const id = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   await storeReply({
     master: 'm1',
     entryId: id,
@@ -297,12 +298,12 @@ test("a master's password alone is enough to fill its stream up to the limit and
 
 test("the mergers' password is enough to read masters' tokens and to forge replies", async () => {
   await admin.del(OWN_STREAM);
-  await merger.xgroup('CREATE', OWN_STREAM, BRIDGE_GROUP, '0', 'MKSTREAM');
+  await merger.xgroup('CREATE', OWN_STREAM, BRIDGE_CONSUMER_GROUP, '0', 'MKSTREAM');
   const { host, port } = server;
   const username = masterRedisUser('m1');
   await using client = connectBridge({ host, port, username, password, master: 'm1', token: 'its-token' });
   const pendingReply = client.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
-  const read = () => merger.xreadgroup('GROUP', BRIDGE_GROUP, 'thief', 'STREAMS', OWN_STREAM, '>');
+  const read = () => merger.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'thief', 'STREAMS', OWN_STREAM, '>');
   const streamEntries = (await waitFor('the request', async () => (await read()) ?? undefined)) as [
     string,
     [string, string[]][],
@@ -317,7 +318,7 @@ test("the mergers' password is enough to read masters' tokens and to forge repli
 
 test('a merger learns which masters Redis refuses, and nothing else from the log', async (t) => {
   const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
-  const watch = createRedisRefusalWatch(address, () => ['m1', 'gone', 'off']);
+  const watch = createRefusedMasterWatch(address, () => ['m1', 'gone', 'off']);
   const pollRefusals = async () => {
     await watch.poll(t);
     return watch

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import {
-  BRIDGE_GROUP,
+  BRIDGE_CONSUMER_GROUP,
   type BridgeErrorCode,
   bridgeReplyKey,
   bridgeRequestKey,
@@ -69,7 +69,7 @@ const streamKey = bridgeRequestKey('salt-1');
 
 async function assertNothingLeft(): Promise<void> {
   await waitFor('the stream to be empty', async () => (await world.admin.xlen(streamKey)) === 0);
-  const [pending] = (await world.admin.xpending(streamKey, BRIDGE_GROUP)) as [number];
+  const [pending] = (await world.admin.xpending(streamKey, BRIDGE_CONSUMER_GROUP)) as [number];
   assert.equal(pending, 0);
 }
 

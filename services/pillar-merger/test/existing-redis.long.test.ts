@@ -5,7 +5,7 @@ import { copyFile, readFile } from 'node:fs/promises';
 import net from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, before, test } from 'node:test';
-import { BRIDGE_ALIVE_KEY, BRIDGE_EVENT, buildMergerAclRules } from '@colonnade/contracts';
+import { BRIDGE_ALIVE_KEY, buildMergerAclRules, GET_PILLAR_EVENT } from '@colonnade/contracts';
 import { connectBridge, type ServiceProcess } from '@colonnade/embedded';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { findFreePort } from '@colonnade/test-support/free-port';
@@ -168,7 +168,7 @@ test("the bridge and Salt.Box's channel follow a failover behind one address", a
     SALT_BOX_TOKENS_DIR: tokens.path,
   });
   const waitUntilSubscribed = ({ admin }: Server) =>
-    waitFor('a subscriber', async () => (await admin.pubsub('NUMSUB', BRIDGE_EVENT))[1] === 1);
+    waitFor('a subscriber', async () => (await admin.pubsub('NUMSUB', GET_PILLAR_EVENT))[1] === 1);
   await Promise.all([waitUntilAnswered(bridge.first), waitUntilSubscribed(saltBox.first)]);
   await Promise.all([bridge.failOver(), saltBox.failOver()]);
   await waitForLogLine(merger, /replica.*(?:does not work with this Redis|bridge stopped)/u);

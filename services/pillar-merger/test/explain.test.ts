@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Bus, createRoute } from '@colonnade/bus';
+import { type Bus, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   type Explanation,
   estateRegisterMinion,
   mergerExplain,
-  type Origin,
+  type PillarOrigin,
   type ResolvedTarget,
   SECRET_MASK,
 } from '@colonnade/contracts';
@@ -107,7 +107,7 @@ const buildChange = (op: 'set' | 'delete', target: ResolvedTarget, name: string,
 /** Summarizes each key as its name, its value, and `pillarenv#change` for the winner and each overridden pillar. */
 const summarizeKeys = ({ keys }: Explanation) =>
   keys.map(({ name, value, winner, overrode }) => {
-    const formatOrigin = (origin: Origin) => {
+    const formatOrigin = (origin: PillarOrigin) => {
       return `${origin.pillarenv.split(';')[0]}${origin.change === undefined ? '' : `#${origin.change}`}`;
     };
     return [name, toPlain(value), formatOrigin(winner), overrode.map(formatOrigin)];
@@ -240,7 +240,7 @@ test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await fetchPillar('new-1'), 'unavailable', 'nobody there to register it');
   const registrations: string[] = [];
   const api = await world.bus.connectAs('pillar-api');
-  const registerRoute = createRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
+  const registerRoute = createBusRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
     registrations.push(minion_id);
     assert.equal(token, master.token);
     if (minion_id === 'bad-1') throw new ColonnadeError('unknown_minion', 'not this one');
@@ -261,7 +261,7 @@ test("with register: false, an unknown minion gets a new minion's pillar without
   const lookupRequest = { minionId: 'typo-1', pillarenv: 'auto', register: false };
   const registrations: unknown[] = [];
   const api = await world.bus.connectAs('pillar-api');
-  const registerRoute = createRoute(estateRegisterMinion, async ({ minion_id, register }) => {
+  const registerRoute = createBusRoute(estateRegisterMinion, async ({ minion_id, register }) => {
     registrations.push([minion_id, register]);
     return { collections: ['web', 'deleted-since'] };
   });

@@ -3,7 +3,7 @@ import { readFile, rename } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import {
   BRIDGE_ALIVE_KEY,
-  BRIDGE_GROUP,
+  BRIDGE_CONSUMER_GROUP,
   bridgeReplyKey,
   bridgeRequestKey,
   LIMITS,
@@ -199,7 +199,7 @@ test('a third delivery gets internal once the last owner is dead, but a second d
     await world.admin.xadd(key, '*', 'data', 'x');
     const entries = await world.admin.xreadgroup(
       'GROUP',
-      BRIDGE_GROUP,
+      BRIDGE_CONSUMER_GROUP,
       'first',
       'COUNT',
       1,
@@ -213,8 +213,8 @@ test('a third delivery gets internal once the last owner is dead, but a second d
   const aheadMs = Date.now() + 30_000;
   const deliveredTwiceId = String(await world.admin.xadd(key, `${aheadMs}-0`, 'data', text));
   const deliveredOnceId = String(await world.admin.xadd(key, `${aheadMs}-1`, 'data', text));
-  await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 10, 'STREAMS', key, '>');
-  await world.admin.xclaim(key, BRIDGE_GROUP, 'second', 0, deliveredTwiceId);
+  await world.admin.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'first', 'COUNT', 10, 'STREAMS', key, '>');
+  await world.admin.xclaim(key, BRIDGE_CONSUMER_GROUP, 'second', 0, deliveredTwiceId);
   await merger.kill('SIGCONT');
   const readReplyCode = async (id: string) => {
     const popped = await world.admin.blpop(bridgeReplyKey('salt-2', id), 20);
@@ -222,7 +222,7 @@ test('a third delivery gets internal once the last owner is dead, but a second d
   };
   // Keep the owner active by reading past the entry. Reading from 0 would redeliver the entry and reset its idle time.
   const keepOwnerAlive = () =>
-    world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'STREAMS', key, deliveredTwiceId);
+    world.admin.xreadgroup('GROUP', BRIDGE_CONSUMER_GROUP, 'second', 'STREAMS', key, deliveredTwiceId);
   await waitFor('the first reply', async () => {
     await keepOwnerAlive();
     return await world.admin.exists(bridgeReplyKey('salt-2', deliveredOnceId));
@@ -232,9 +232,13 @@ test('a third delivery gets internal once the last owner is dead, but a second d
   const seenMs = Date.now();
   await waitFor('the entry to be long overdue', async () => {
     await keepOwnerAlive();
-    const [row] = (await world.admin.xpending(key, BRIDGE_GROUP, deliveredTwiceId, deliveredTwiceId, 1)) as [
-      unknown[],
-    ];
+    const [row] = (await world.admin.xpending(
+      key,
+      BRIDGE_CONSUMER_GROUP,
+      deliveredTwiceId,
+      deliveredTwiceId,
+      1,
+    )) as [unknown[]];
     assert.equal(row?.[1], 'second');
     return Date.now() - seenMs > 3000;
   });
@@ -248,7 +252,7 @@ test('a stopping merger answers its requests and removes its consumer, and maste
   const key = bridgeRequestKey('salt-1');
   await waitFor(
     'it to be taken',
-    async () => ((await world.admin.xpending(key, BRIDGE_GROUP)) as [number])[0] === 1,
+    async () => ((await world.admin.xpending(key, BRIDGE_CONSUMER_GROUP)) as [number])[0] === 1,
   );
   const stopped = merger.kill('SIGTERM');
   await waitFor('it to be stopping', async () =>
@@ -257,7 +261,7 @@ test('a stopping merger answers its requests and removes its consumer, and maste
   await world.kms.kill('SIGCONT');
   assert.deepEqual(await pendingOutcome, { password: 'sesame' });
   await stopped;
-  assert.deepEqual(await world.admin.xinfo('CONSUMERS', key, BRIDGE_GROUP), []);
+  assert.deepEqual(await world.admin.xinfo('CONSUMERS', key, BRIDGE_CONSUMER_GROUP), []);
   await waitFor('the alive key to expire', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 0);
   await assert.rejects(fetchOutcome(), { code: 'unavailable' });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { BRIDGE_GROUP, bridgeRequestKey, LIMITS, masterRedisUser } from '@colonnade/contracts';
+import { BRIDGE_CONSUMER_GROUP, bridgeRequestKey, LIMITS, masterRedisUser } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { Redis } from 'ioredis';
@@ -130,7 +130,7 @@ test("a key of the wrong type under a stream's name is removed, and the other st
   await world.admin.pipeline().del(KEY).set(KEY, 'x').exec();
   await waitFor('a stream', async () => (await world.admin.type(KEY)) === 'stream');
   const groups = (await world.admin.xinfo('GROUPS', KEY)) as unknown[][];
-  assert.equal(groups[0]?.[1], BRIDGE_GROUP);
+  assert.equal(groups[0]?.[1], BRIDGE_CONSUMER_GROUP);
   await assertGoodIsServed();
   await waitFor(
     'the count',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import { type AuditEvent, ColonnadeError, estateRegisterMinion } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import {
@@ -79,7 +79,7 @@ test('concurrent merges with secrets each get an audit record, in fewer messages
 
 test('the record of a slow merge or refusal says when its request was received', async () => {
   const reachedMs = new Map<string, number>();
-  const registerSlowly = createRoute(estateRegisterMinion, async ({ minion_id }) => {
+  const registerSlowly = createBusRoute(estateRegisterMinion, async ({ minion_id }) => {
     await delay(100);
     reachedMs.set(minion_id, Date.now());
     await delay(100);

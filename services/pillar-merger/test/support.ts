@@ -8,14 +8,14 @@ import {
   type BridgeReply,
   buildMasterAclRules,
   buildMergerAclRules,
-  computeGrantResource,
+  computeGrantRequestDigest,
   createBridgeKey,
   decodeAuditMessage,
   deriveGrantKey,
   derivePublicBridgeKey,
   GRANT_AUDIENCE,
   type GrantAction,
-  kmsIssueMaster,
+  kmsIssueMasterToken,
   masterRedisUser,
 } from '@colonnade/contracts';
 import {
@@ -103,8 +103,12 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
   const estate = createEstateWriter(store, api);
   const issueToken = async (master: string, lifetimeS = 3600) => {
     const request = { master, lifetime_s: lifetimeS };
-    const grant = await signGrant(adminToken, 'master.issue', computeGrantResource(kmsIssueMaster, request));
-    return api.request(kmsIssueMaster, { ...request, grant }, startTestCall());
+    const grant = await signGrant(
+      adminToken,
+      'master.issue',
+      computeGrantRequestDigest(kmsIssueMasterToken, request),
+    );
+    return api.request(kmsIssueMasterToken, { ...request, grant }, startTestCall());
   };
   const bridgeKeyFile = path.join(dir, 'bridge-key');
   await writeFile(bridgeKeyFile, BRIDGE_KEY, { mode: 0o600 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { BRIDGE_GROUP, bridgeRequestKey } from '@colonnade/contracts';
+import { BRIDGE_CONSUMER_GROUP, bridgeRequestKey } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { minionTarget, rootTarget, startWorld, toPillarOrCode } from './support.ts';
 
@@ -69,7 +69,7 @@ test('when one of two mergers is killed, every request gets one correct reply or
   const killWhileHolding = async (): Promise<void> => {
     await world.kms.kill('SIGSTOP');
     await waitFor('the mergers to hold all requests', async () => {
-      const [pendingCount] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
+      const [pendingCount] = (await world.admin.xpending(key, BRIDGE_CONSUMER_GROUP)) as [number];
       return pendingCount === CONCURRENCY - 1;
     });
     await mergers[0]?.kill('SIGKILL');
@@ -90,7 +90,7 @@ test('when one of two mergers is killed, every request gets one correct reply or
   const log = await readFile(String(mergers[1]?.logFile), 'utf8');
   assert.match(log, /request taken over/u, 'the dead one held nothing');
   await waitFor('nothing to be left', async () => (await world.admin.xlen(key)) === 0);
-  const [pending] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
+  const [pending] = (await world.admin.xpending(key, BRIDGE_CONSUMER_GROUP)) as [number];
   assert.equal(pending, 0);
   // No stray replies remain in Redis.
   const leftovers = await world.admin.keys('colonnade:bridge:rep:*');

@@ -3,7 +3,7 @@ import type { RolloutResult } from './nodes/plan-node.ts';
 import { hasLeftoverNodeWork, type ReconcileDeps } from './reconcile-pass.ts';
 import type { SecretChange } from './record/recorder.ts';
 import { deleteOwnedSecret } from './secrets/write-target.ts';
-import { canWorkOnNodes, type IngressTls, type IngressTlsSpec, parseSpec } from './spec.ts';
+import { type IngressTls, type IngressTlsSpec, isNodeWorkAllowed, parseSpec } from './spec.ts';
 import type { IngressTlsStatus } from './status.ts';
 
 /** The delay between attempts to reach a node that is blocking a deletion. */
@@ -14,7 +14,7 @@ const RETRY_MS = 5000;
  * created if the spec asks for that. Other Secrets are left alone.
  * @returns the milliseconds until the next check
  */
-export async function finalizeIngress(ingress: IngressTls, deps: ReconcileDeps): Promise<number> {
+export async function finalizeDeletedIngressTls(ingress: IngressTls, deps: ReconcileDeps): Promise<number> {
   const { metadata } = ingress;
   if (!metadata.finalizers?.includes(FINALIZER)) return deps.resyncMs;
   const spec = tryParseSpec(ingress);
@@ -57,7 +57,7 @@ async function finishNodes(
   const { apiServerOIDC: oidc } = spec;
   const status = (ingress.status ?? {}) as IngressTlsStatus;
   if (!oidc.enabled && !hasLeftoverNodeWork(spec, status, allowed)) return undefined;
-  if (!canWorkOnNodes(oidc, allowed)) return undefined;
+  if (!isNodeWorkAllowed(oidc, allowed)) return undefined;
   const jobDefaults = { source: undefined, servedSinceMs: undefined, onProgress: async () => {} };
   const job = { ingress, oidc, status, ...jobDefaults, finishOnly: true, isOutdated: () => false, stop };
   const result = await roller.roll(job);

@@ -1,10 +1,10 @@
 import type { RolloutResult } from './nodes/plan-node.ts';
 import type { SourceCheckName } from './rules/certificates.ts';
-import { type SyncResult, TARGET_OUTCOMES, type TargetCounts } from './secrets/sync.ts';
-import { evaluateServed, evaluateServedOverdue } from './served/served-condition.ts';
+import { type SyncResult, TARGET_OUTCOMES, type TargetOutcomeCounts } from './secrets/sync.ts';
+import { evaluateServed, evaluateWrongCertificateTimeout } from './served/served-condition.ts';
 import type { SourceResult } from './source.ts';
 import type { IngressTlsSpec } from './spec.ts';
-import type { ConditionType, ConditionVerdict, IngressTlsStatus, ServedStatus } from './status.ts';
+import type { ConditionType, ConditionVerdict, IngressTlsStatus, ServedCertificateStatus } from './status.ts';
 
 /** The results of one pass. Stages that the pass did not reach are absent. */
 export type ReconcileResult = {
@@ -14,7 +14,7 @@ export type ReconcileResult = {
   nodes?: RolloutResult;
   secrets?: SyncResult;
   verify?: IngressTlsSpec['verify'];
-  served?: ServedStatus | undefined;
+  served?: ServedCertificateStatus | undefined;
   /** The reason the Secrets could not be listed. */
   denied?: string;
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; requeueMs?: number };
@@ -66,20 +66,23 @@ export function computeStatus(
       APIServersRotated: rotated,
       Degraded: evaluateDegraded(
         passResult,
-        verify && evaluateServedOverdue(before, servedCondition, verify.graceSeconds),
+        verify && evaluateWrongCertificateTimeout(before, servedCondition, verify.graceSeconds),
       ),
       Served: servedCondition,
     },
   };
 }
 
-const NO_TARGETS = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetCounts;
+const NO_TARGETS = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetOutcomeCounts;
 
 /**
  * Combines the counts of two passes over the same source. A Secret that the earlier pass wrote still counts as written,
  * even though this pass finds it unchanged.
  */
-function addCounts(earlier: TargetCounts = NO_TARGETS, pass: TargetCounts): TargetCounts {
+function addCounts(
+  earlier: TargetOutcomeCounts = NO_TARGETS,
+  pass: TargetOutcomeCounts,
+): TargetOutcomeCounts {
   const created = Math.min(earlier.created, pass.unchanged);
   const updated = Math.min(earlier.updated, pass.unchanged - created);
   const unchanged = pass.unchanged - created - updated;

@@ -6,7 +6,7 @@ import {
   type InferConfig,
   logSettings,
   milliseconds,
-  opsSettings,
+  opsServerSettings,
   optionalSetting,
   plainText,
   readConfig,
@@ -71,7 +71,7 @@ export const tlsRotatorSettings = {
   }),
   ...auditPolicySettings,
   ...busSettings('tls-rotator'),
-  ...opsSettings(8085),
+  ...opsServerSettings(8085),
   ...logSettings,
 };
 

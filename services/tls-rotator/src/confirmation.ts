@@ -1,5 +1,5 @@
 import { CONFIRM_ANNOTATION } from './kube/client.ts';
-import { buildSyncJob, type ReconcileDeps } from './reconcile-pass.ts';
+import { buildSecretSyncJob, type ReconcileDeps } from './reconcile-pass.ts';
 import { formatConfirmCommand } from './remedies.ts';
 import {
   findReplacementRisk,
@@ -16,7 +16,7 @@ import type { IngressTlsStatus } from './status.ts';
  * confirms it. `status.source` records the last accepted certificate, so a later edit to a target does not block
  * anything. Targets that appear later are checked individually during the sync. A certificate that is not valid yet is
  * checked right away, so that operators have time to react.
- * @throws ColonnadeError from `readSource` and `buildSyncJob`
+ * @throws ColonnadeError from `readSource` and `buildSecretSyncJob`
  */
 export async function readConfirmedSource(
   ingress: IngressTls,
@@ -33,7 +33,7 @@ export async function readConfirmedSource(
   const isAccepted =
     leafFingerprint === acceptedFingerprint || matchesFingerprint(confirmation ?? '', leafFingerprint);
   if (sourceResult.ok && isAccepted) return sourceResult;
-  const job = await buildSyncJob(ingress, spec, source, deps);
+  const job = await buildSecretSyncJob(ingress, spec, source, deps);
   if (typeof job === 'string') return { ok: false, reason: 'NotPermitted', message: job };
   const targetLeaves = job.selection.targets
     .filter((namespace) => job.findOtherOwner(namespace) === undefined)

@@ -1,5 +1,5 @@
 import { reconcile } from './reconcile.ts';
-import { createReconcileJobs } from './reconcile-jobs.ts';
+import { createReconcileScheduler } from './reconcile-jobs.ts';
 import type { ReconcileDeps } from './reconcile-pass.ts';
 import { isNamespaceListed } from './secrets/selection.ts';
 import { createHostChecker } from './served/host-checker.ts';
@@ -26,7 +26,7 @@ export function startController(deps: ControllerDeps): Controller {
     );
     return await reconcile(name, { ...deps, watches, hostChecker, stop });
   };
-  const passes = createReconcileJobs({ runPass, exists, telemetry });
+  const passes = createReconcileScheduler({ runPass, exists, telemetry });
   const hostChecker = createHostChecker(client, resyncMs, passes.wake);
   const listIngresses = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
   const wakeAll = (): void => {

@@ -4,13 +4,13 @@ import { toColonnadeError } from '@colonnade/contracts';
 import { STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { JobTable } from '@colonnade/service-kit/jobs';
-import type { Leadership } from './kube/lease.ts';
+import type { LeaderElector } from './kube/lease.ts';
 import type { DeferredBus } from './record/deferred-bus.ts';
 import type { Spool } from './record/spool.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Deps = {
-  leadership: Leadership;
+  leadership: LeaderElector;
   fitness: FitnessMonitor;
   leaseMs: number;
   bus: DeferredBus;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createReconcileJobs } from './reconcile-jobs.ts';
+import { createReconcileScheduler } from './reconcile-jobs.ts';
 
 type Pass = PromiseWithResolvers<number> & { name: string; stop: AbortSignal };
 
@@ -13,7 +13,7 @@ function setUp(t: TestContext) {
   const passes: Pass[] = [];
   const deleted = new Set<string>();
   const telemetry = { passFailed: t.mock.fn(), passTimed: t.mock.fn() };
-  const jobs = createReconcileJobs({
+  const jobs = createReconcileScheduler({
     runPass(name, stop) {
       const pass = { ...Promise.withResolvers<number>(), name, stop };
       passes.push(pass);

@@ -5,12 +5,12 @@ import fastq from 'fastq';
 import type { Telemetry } from './telemetry.ts';
 
 /** Disposing aborts all running passes and waits for them. */
-export type ReconcileJobs = AsyncDisposable & {
+export type ReconcileScheduler = AsyncDisposable & {
   /** Runs a pass over an IngressTLS now, or as soon as its current pass finishes. */
   wake(name: string): void;
 };
 
-export type ReconcileJobsDeps = {
+export type ReconcileSchedulerDeps = {
   /** @returns the delay before the next pass, in milliseconds */
   runPass(name: string, stop: AbortSignal): Promise<number>;
   exists(name: string): boolean;
@@ -20,7 +20,11 @@ export type ReconcileJobsDeps = {
 const MAX_CONCURRENT_PASSES = 4;
 
 /** Keeps one job for each IngressTLS. The job of a deleted IngressTLS ends after one last pass. */
-export function createReconcileJobs({ runPass, exists, telemetry }: ReconcileJobsDeps): ReconcileJobs {
+export function createReconcileScheduler({
+  runPass,
+  exists,
+  telemetry,
+}: ReconcileSchedulerDeps): ReconcileScheduler {
   const jobs = new Map<string, RunningJob>();
   const queue = fastq.promise((round: () => Promise<NextRound>) => round(), MAX_CONCURRENT_PASSES);
   let isDisposed = false;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { isNodeInProgress } from './nodes/status-rows.ts';
-import { createChangeDetector, hasLeftoverNodeWork } from './reconcile-pass.ts';
+import { createSourceOrSpecChangeDetector, hasLeftoverNodeWork } from './reconcile-pass.ts';
 import { type Allowlist, type IngressTls, parseSpec } from './spec.ts';
 import type { NodeStatus } from './status.ts';
 
@@ -63,7 +63,7 @@ describe('work in progress', () => {
       watchSecrets: () => ({ get: () => ({ resourceVersion: version }) }),
       ingresses: { get: () => latest },
     } as never;
-    const isOutdated = createChangeDetector(first, spec, { watches, allowed: ALLOWED });
+    const isOutdated = createSourceOrSpecChangeDetector(first, spec, { watches, allowed: ALLOWED });
     assert.equal(isOutdated(), false);
     version = '2';
     assert.equal(isOutdated(), true);

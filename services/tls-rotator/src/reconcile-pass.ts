@@ -6,15 +6,15 @@ import type { ActivityRecorder } from './record/recorder.ts';
 import { formatConfirmCommand } from './remedies.ts';
 import { findReplacementRisk, matchesFingerprint, parseLeafCertificate } from './rules/leaf-certificate.ts';
 import { findSecretOwner, selectNamespaces } from './secrets/selection.ts';
-import type { SecretSync, SyncJob } from './secrets/sync.ts';
+import type { SecretSync, SecretSyncJob } from './secrets/sync.ts';
 import type { HostChecker } from './served/host-checker.ts';
 import { evaluateServed } from './served/served-condition.ts';
 import { GRANT_ACCESS_HINT, type TlsSource } from './source.ts';
 import {
   type Allowlist,
-  canWorkOnNodes,
   type IngressTls,
   type IngressTlsSpec,
+  isNodeWorkAllowed,
   validateSpec,
 } from './spec.ts';
 import type { IngressTlsStatus } from './status.ts';
@@ -47,7 +47,10 @@ export function hasLeftoverNodeWork(
   allowed: Allowlist,
 ): boolean {
   return (
-    !oidc.enabled && oidc.ssh !== undefined && nodes.some(isNodeInProgress) && canWorkOnNodes(oidc, allowed)
+    !oidc.enabled &&
+    oidc.ssh !== undefined &&
+    nodes.some(isNodeInProgress) &&
+    isNodeWorkAllowed(oidc, allowed)
   );
 }
 
@@ -55,7 +58,7 @@ export function hasLeftoverNodeWork(
  * Returns a function that reports whether the source or spec has changed since this call. The watches see no changes
  * while the API server is down. A new spec counts only if it still gives access to the nodes.
  */
-export function createChangeDetector(
+export function createSourceOrSpecChangeDetector(
   { metadata: { name } }: IngressTls,
   { sourceSecretRef: source }: IngressTlsSpec,
   { watches, allowed }: { watches: Watches; allowed: Allowlist },
@@ -72,11 +75,11 @@ export function createChangeDetector(
 }
 
 /** Returns when all Secrets were first seen to hold exactly this source, in epoch milliseconds. */
-export function getServedSinceMs(
+export function getSecretsSyncedSinceMs(
   { trust }: IngressTlsStatus,
   source: TlsSource | undefined,
 ): number | undefined {
-  if (source === undefined || trust?.fingerprint !== getTrustFingerprint(source)) return undefined;
+  if (source === undefined || trust?.fingerprint !== getSourceChainFingerprint(source)) return undefined;
   return Date.parse(trust.servedSince);
 }
 
@@ -91,15 +94,15 @@ export function shouldKeepOldCa(status: IngressTlsStatus): boolean {
 /**
  * Returns the start of the `dropOldCAAfterSeconds` period in epoch milliseconds, or undefined if the old CA must stay.
  */
-export function getDropDelayStartMs(
+export function getOldCaGraceStartMs(
   status: IngressTlsStatus,
   source: TlsSource | undefined,
 ): number | undefined {
-  return shouldKeepOldCa(status) ? undefined : getServedSinceMs(status, source);
+  return shouldKeepOldCa(status) ? undefined : getSecretsSyncedSinceMs(status, source);
 }
 
 /** Fingerprints the whole served chain, because a leaf with a different issuer needs different CAs. */
-export function getTrustFingerprint({ facts }: TlsSource): string {
+export function getSourceChainFingerprint({ facts }: TlsSource): string {
   return facts.chainFingerprint;
 }
 
@@ -109,12 +112,12 @@ export function getTrustFingerprint({ facts }: TlsSource): string {
  * @returns the job, or an explanation if the rotator is not allowed to list the Secrets
  * @throws ColonnadeError `unavailable` if the Secrets are no longer watched, or `conflict` if the spec has changed
  */
-export async function buildSyncJob(
+export async function buildSecretSyncJob(
   ingress: IngressTls,
   spec: IngressTlsSpec,
   source: TlsSource,
   { watches, allowed }: { watches: Watches; allowed: Allowlist },
-): Promise<SyncJob | string> {
+): Promise<SecretSyncJob | string> {
   const { secretName } = spec;
   const secrets = watches.watchSecrets(secretName);
   try {
@@ -156,7 +159,7 @@ export async function buildSyncJob(
 function createHostGuard(
   { metadata: { name, annotations } }: IngressTls,
   { facts }: TlsSource,
-): SyncJob['findKeepReason'] {
+): SecretSyncJob['findKeepReason'] {
   const nextLeaf = parseLeafCertificate(facts.crt);
   if (
     nextLeaf === undefined ||

@@ -1,21 +1,21 @@
-import { deleteOwnedSecrets, finalizeIngress } from './clean-up.ts';
+import { deleteOwnedSecrets, finalizeDeletedIngressTls } from './clean-up.ts';
 import { computeStatus, type ReconcileResult } from './compute-status.ts';
 import { readConfirmedSource } from './confirmation.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RolloutResult } from './nodes/plan-node.ts';
 import {
-  buildSyncJob,
-  createChangeDetector,
-  getDropDelayStartMs,
-  getServedSinceMs,
-  getTrustFingerprint,
+  buildSecretSyncJob,
+  createSourceOrSpecChangeDetector,
+  getOldCaGraceStartMs,
+  getSecretsSyncedSinceMs,
+  getSourceChainFingerprint,
   hasLeftoverNodeWork,
   type ReconcileDeps,
   shouldKeepOldCa,
 } from './reconcile-pass.ts';
 import { withRemedy } from './remedies.ts';
 import { getOldCaDropTimeMs } from './rules/rollout.ts';
-import type { SyncJob, SyncResult } from './secrets/sync.ts';
+import type { SecretSyncJob, SyncResult } from './secrets/sync.ts';
 import type { SourceResult, TlsSource } from './source.ts';
 import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';
 import {
@@ -39,7 +39,7 @@ export async function reconcile(name: string, deps: ReconcileDeps): Promise<numb
   const ingress = watches.ingresses.get(name);
   if (ingress === undefined || !deps.isLeader()) return resyncMs;
   await Promise.all([watches.namespaces.synced, watches.ingresses.synced]);
-  if (ingress.metadata.deletionTimestamp !== undefined) return finalizeIngress(ingress, deps);
+  if (ingress.metadata.deletionTimestamp !== undefined) return finalizeDeletedIngressTls(ingress, deps);
   if (!ingress.metadata.finalizers?.includes(FINALIZER)) await addFinalizer(ingress, deps);
   const passResult = await runPass(ingress, deps);
   const status = await writeStatus(watches.ingresses.get(name) ?? ingress, passResult, deps);
@@ -55,8 +55,8 @@ async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<Reconc
   if (refused !== undefined) return { refused };
   const sourceResult = await readConfirmedSource(ingress, spec, deps);
   const source = sourceResult.ok ? sourceResult.source : undefined;
-  const servedSinceMs = getServedSinceMs(status, source);
-  const isOutdated = createChangeDetector(ingress, spec, deps);
+  const servedSinceMs = getSecretsSyncedSinceMs(status, source);
+  const isOutdated = createSourceOrSpecChangeDetector(ingress, spec, deps);
   const nodes = await rollNodes(ingress, deps, { spec, sourceResult, source, status, isOutdated });
   const base: ReconcileResult = {
     paused: spec.paused,
@@ -72,7 +72,7 @@ async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<Reconc
     );
   if (!sourceResult.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
   if (servedSinceMs === undefined && status.trust !== undefined) await clearTrust(ingress, deps);
-  const job = await buildSyncJob(ingress, spec, sourceResult.source, deps);
+  const job = await buildSecretSyncJob(ingress, spec, sourceResult.source, deps);
   if (typeof job === 'string') return { ...base, denied: job };
   const secrets = await syncSecrets(ingress, spec, job, deps);
   const namespaces = job.selection.targets.filter((namespace) => job.findOtherOwner(namespace) === undefined);
@@ -123,7 +123,7 @@ async function rollNodes(
     ingress,
     oidc: spec.apiServerOIDC,
     source,
-    servedSinceMs: getDropDelayStartMs(status, source),
+    servedSinceMs: getOldCaGraceStartMs(status, source),
     finishOnly,
     status,
     onProgress,
@@ -135,7 +135,7 @@ async function rollNodes(
 async function syncSecrets(
   ingress: IngressTls,
   spec: IngressTlsSpec,
-  job: SyncJob,
+  job: SecretSyncJob,
   deps: ReconcileDeps,
 ): Promise<SyncResult> {
   const { sync, recorder } = deps;
@@ -179,7 +179,10 @@ function computeTrustStatus(
   if (failed + contested > 0 && servedSinceMs === undefined) return undefined;
   const sinceMs = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
   const { enabled, dropOldCAAfterSeconds } = spec.apiServerOIDC;
-  const base = { fingerprint: getTrustFingerprint(source), servedSince: new Date(sinceMs).toISOString() };
+  const base = {
+    fingerprint: getSourceChainFingerprint(source),
+    servedSince: new Date(sinceMs).toISOString(),
+  };
   if (!enabled) return base;
   const nowMs = Date.now();
   const dropAtMs = getOldCaDropTimeMs({

@@ -1,20 +1,20 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
+  type IngressTlsReport,
   MAX_TLS_PLAN_STEPS,
-  type TlsPlan,
-  type TlsReport,
-  type TlsStep,
-  tlsPlan,
+  type TlsRotationPlan,
+  type TlsRotationStep,
+  tlsPreviewRotation,
   tlsStatus,
   toColonnadeError,
 } from '@colonnade/contracts';
 import { readConfirmedSource } from './confirmation.ts';
-import { readCurrentIngresses } from './kube/current-ingresses.ts';
+import { readCurrentIngressTlsList } from './kube/current-ingresses.ts';
 import {
-  buildSyncJob,
-  getDropDelayStartMs,
-  getServedSinceMs,
+  buildSecretSyncJob,
+  getOldCaGraceStartMs,
+  getSecretsSyncedSinceMs,
   type ReconcileDeps,
   shouldKeepOldCa,
 } from './reconcile-pass.ts';
@@ -28,11 +28,11 @@ type RouteDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' |
 };
 
 /** Creates the read-only routes that operators call over the bus. Any replica can answer them. */
-export function createRoutes(deps: RouteDeps): Route[] {
+export function createStatusBusRoutes(deps: RouteDeps): BusRoute[] {
   const { client, watches, getLeader } = deps;
   return [
-    createRoute(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
-      const { ingresses, outdated } = await readCurrentIngresses(client, watches.ingresses);
+    createBusRoute(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
+      const { ingresses, outdated } = await readCurrentIngressTlsList(client, watches.ingresses);
       const matches = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
       if (name !== undefined && matches.length === 0)
         throw outdated === undefined
@@ -48,12 +48,12 @@ export function createRoutes(deps: RouteDeps): Route[] {
       // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
       return { leader: null, items, ...(wantsReason ? { outdated } : {}) };
     }),
-    createRoute(tlsPlan, async ({ name }) => planPass(requireIngress(deps, name), deps)),
+    createBusRoute(tlsPreviewRotation, async ({ name }) => planPass(requireIngress(deps, name), deps)),
   ];
 }
 
 type PlanDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'>;
-type PlanBody = Omit<TlsPlan, 'name' | 'steps_left_off'>;
+type PlanBody = Omit<TlsRotationPlan, 'name' | 'steps_left_off'>;
 
 const EMPTY_PLAN: PlanBody = { blocked: null, steps: [], nodes_done: 0, targets: {}, failures: [] };
 
@@ -62,7 +62,7 @@ const EMPTY_PLAN: PlanBody = { blocked: null, steps: [], nodes_done: 0, targets:
  * pass, but writes nothing.
  * @throws ColonnadeError such as `unavailable` if the plan cannot be computed
  */
-async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
+async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsRotationPlan> {
   const { steps, ...plan } = await planAll(ingress, deps);
   return {
     name: ingress.metadata.name,
@@ -86,10 +86,10 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<PlanBody> {
   const { source } = sourceResult;
   const status = (ingress.status ?? {}) as IngressTlsStatus;
   const nodes = await planNodes(ingress, deps, { spec, source, status });
-  const job = await buildSyncJob(ingress, spec, source, deps);
+  const job = await buildSecretSyncJob(ingress, spec, source, deps);
   if (typeof job === 'string') return buildBlockedPlan('NotPermitted', job);
   const secrets = deps.sync.plan(job);
-  const changes = secrets.changes.map(({ namespace, does }): TlsStep => {
+  const changes = secrets.changes.map(({ namespace, does }): TlsRotationStep => {
     const reason = does === 'create' ? 'it does not exist' : 'its tls.crt or tls.key differs from the source';
     return { kind: 'secret', name: namespace, does, why: reason };
   });
@@ -104,7 +104,7 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<PlanBody> {
   };
 }
 
-type NodesPlan = { steps: readonly TlsStep[]; done: number; blocked: PlanBody['blocked'] };
+type NodesPlan = { steps: readonly TlsRotationStep[]; done: number; blocked: PlanBody['blocked'] };
 
 async function planNodes(
   ingress: IngressTls,
@@ -114,9 +114,9 @@ async function planNodes(
   const { apiServerOIDC: oidc } = spec;
   if (!oidc.enabled) return { steps: [], done: 0, blocked: null };
   try {
-    const job = { ingress, oidc, source, servedSinceMs: getDropDelayStartMs(status, source), status };
+    const job = { ingress, oidc, source, servedSinceMs: getOldCaGraceStartMs(status, source), status };
     const { steps, stopped } = await roller.plan(job);
-    const rows = steps.flatMap(({ name, does, why }): TlsStep[] =>
+    const rows = steps.flatMap(({ name, does, why }): TlsRotationStep[] =>
       does === 'done' ? [] : [{ kind: 'node', name, does, why }],
     );
     const blockingStep = rows.find(
@@ -141,11 +141,11 @@ function planOldCaDrop(
   { apiServerOIDC: oidc }: IngressTlsSpec,
   source: TlsSource,
   status: IngressTlsStatus,
-): TlsStep[] {
+): TlsRotationStep[] {
   if (!oidc.enabled) return [];
   const seconds = oidc.dropOldCAAfterSeconds;
-  const servedSinceMs = getServedSinceMs(status, source);
-  const buildSteps = (reason: string): TlsStep[] => [
+  const servedSinceMs = getSecretsSyncedSinceMs(status, source);
+  const buildSteps = (reason: string): TlsRotationStep[] => [
     { kind: 'old-ca', name: 'every node', does: 'drop', why: reason },
   ];
   if (servedSinceMs === undefined) return buildSteps(`${seconds} s after every Secret has changed`);
@@ -179,7 +179,7 @@ function createNotFoundError(name: string): ColonnadeError {
  * Formats an IngressTLS's status for callers on the bus. Anything that the API server accepted is used without
  * validation.
  */
-function toTlsReport({ metadata, spec, status = {} }: IngressTls): TlsReport {
+function toTlsReport({ metadata, spec, status = {} }: IngressTls): IngressTlsReport {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };
     paused?: boolean;
@@ -225,7 +225,7 @@ function toTlsReport({ metadata, spec, status = {} }: IngressTls): TlsReport {
 }
 
 /** Lists the certificates that the ingress hosts and the API servers presented. */
-function listServedCertificates({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
+function listServedCertificates({ status = {} }: IngressTls): NonNullable<IngressTlsReport['served']> {
   const { served, nodes = [] } = status as IngressTlsStatus;
   const { hosts = [], matching = 0, other = 0, unreachable = 0 } = served ?? {};
   return {

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { openAuditor } from '@colonnade/audit';
 import {
-  createHealth,
   createMetrics,
   createOpsServer,
+  createReadinessTracker,
   type Logger,
   type Metrics,
   type RunningService,
@@ -12,17 +12,17 @@ import {
 import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
-import { withReadiness } from '@colonnade/service-kit/vitals';
+import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import type { TlsRotatorConfig } from './config.ts';
 import { type Controller, startController } from './controller.ts';
 import { rotatorJobs } from './jobs.ts';
 import { createKubeClient, type KubeClient } from './kube/client.ts';
-import { createLeadership, type Leadership } from './kube/lease.ts';
+import { createLeaderElector, type LeaderElector } from './kube/lease.ts';
 import { createNodeRoller } from './nodes/roller.ts';
 import { createDeferredBus } from './record/deferred-bus.ts';
 import { type ActivityRecorder, createActivityRecorder } from './record/recorder.ts';
 import { openSpool, type Spool, type SpoolItem } from './record/spool.ts';
-import { createRoutes } from './routes.ts';
+import { createStatusBusRoutes } from './routes.ts';
 import { createSecretSync } from './secrets/sync.ts';
 import type { Allowlist } from './spec.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
@@ -50,7 +50,7 @@ export async function createTlsRotator(
   const metrics = createMetrics('tls-rotator');
   const telemetry = createTelemetry(logger, metrics);
   await using resources = new AsyncDisposableStack();
-  const health = createHealth();
+  const health = createReadinessTracker();
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
   const client = resources.use(createKubeClient(config.kubeconfigFile));
@@ -114,7 +114,7 @@ export async function createTlsRotator(
     }),
   );
   const { watches } = controller;
-  const routes = createRoutes({
+  const routes = createStatusBusRoutes({
     client,
     watches,
     allowed,
@@ -122,7 +122,9 @@ export async function createTlsRotator(
     roller,
     getLeader: () => leadership.holder(),
   });
-  const readVitals = withReadiness(health, async () => ({ expiry_stages: telemetry.listExpiryStages() }));
+  const readVitals = withReadinessVitals(health, async () => ({
+    expiry_stages: telemetry.listExpiryStages(),
+  }));
   resources.use(bus.serve({ ...SERVICE, readVitals, fitness, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', checkWatches);
   resources.defer(() => health.setDraining());
@@ -163,8 +165,8 @@ function setUpLeadership(
   client: KubeClient,
   telemetry: Telemetry,
   onGained: () => void,
-): Leadership {
-  return createLeadership(client, {
+): LeaderElector {
+  return createLeaderElector(client, {
     namespace: config.namespace,
     name: LEASE_NAME,
     identity: `${config.identity ?? hostname()}_${randomUUID()}`,

@@ -1,11 +1,11 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import { type KubeClient, type KubeSecret, secretPath, undefinedIfNotFound } from './kube/client.ts';
-import { checkSource, type SourceFacts, type SourceProblem } from './rules/certificates.ts';
+import { checkSource, type SourceProblem, type ValidatedSourceMaterial } from './rules/certificates.ts';
 import type { TargetData } from './secrets/write-target.ts';
 import type { IngressTlsSpec } from './spec.ts';
 
 export type TlsSource = {
-  facts: SourceFacts;
+  facts: ValidatedSourceMaterial;
   /** The validated fields in base64. Targets receive exactly these bytes. */
   data: TargetData;
   caKey: string | undefined;
@@ -97,7 +97,7 @@ function describeProblems(problems: readonly SourceProblem[]): string {
   return problems.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
 }
 
-function buildSource(facts: SourceFacts): TlsSource {
+function buildSource(facts: ValidatedSourceMaterial): TlsSource {
   const encode = (text: string) => Buffer.from(text).toString('base64');
   const data = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
   return { facts, data, caKey: facts.extraKey };

@@ -202,7 +202,7 @@ function assertNodeWorkAllowed(oidc: OidcSpec, allowed: Allowlist): void {
 }
 
 /** Whether `assertNodeWorkAllowed` would pass. */
-export function canWorkOnNodes(oidc: OidcSpec, allowed: Allowlist): boolean {
+export function isNodeWorkAllowed(oidc: OidcSpec, allowed: Allowlist): boolean {
   try {
     assertNodeWorkAllowed(oidc, allowed);
     return true;

@@ -1,4 +1,4 @@
-import type { TargetCounts, TargetFailure } from './secrets/sync.ts';
+import type { TargetFailure, TargetOutcomeCounts } from './secrets/sync.ts';
 
 export const CONDITION_TYPES = ['Ready', 'SecretsSynced', 'APIServersRotated', 'Degraded', 'Served'] as const;
 export type ConditionType = (typeof CONDITION_TYPES)[number];
@@ -45,7 +45,7 @@ export type NodeStatus = {
  * The result of checking one ingress host at one address: the SHA-256 of its certificate, and any reason that a client
  * would reject it.
  */
-export type ServedHost = {
+export type HostCertificateResult = {
   namespace: string;
   host: string;
   address: string;
@@ -53,7 +53,7 @@ export type ServedHost = {
   error?: string;
 };
 
-export type ServedStatus = {
+export type ServedCertificateStatus = {
   /** The SHA-256 of the source's certificate at the time of the check. */
   expected: string;
   matching: number;
@@ -61,7 +61,7 @@ export type ServedStatus = {
   other: number;
   unreachable: number;
   /** The first 100 hosts: those with the wrong certificate, then unreachable ones, then the rest. */
-  hosts: readonly ServedHost[];
+  hosts: readonly HostCertificateResult[];
   /** The reason the list of hosts may be incomplete. */
   error?: string;
 };
@@ -69,10 +69,10 @@ export type ServedStatus = {
 export type IngressTlsStatus = {
   observedGeneration?: number;
   source?: { fingerprint: string; notAfter: string };
-  targets?: TargetCounts;
+  targets?: TargetOutcomeCounts;
   failures?: readonly TargetFailure[];
   nodes?: readonly NodeStatus[];
-  served?: ServedStatus;
+  served?: ServedCertificateStatus;
   /** Which source all the Secrets hold, how long they have held it, and when the old CAs will be dropped. */
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string };
   /** A stopped rollout. It restarts when the source, the spec or the `retry` annotation changes. */

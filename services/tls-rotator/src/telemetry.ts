@@ -1,4 +1,4 @@
-import type { ColonnadeError, ExpiryStages } from '@colonnade/contracts';
+import type { ColonnadeError, ExpiryAlertTimes } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import type { ReflectorTelemetry } from './kube/reflector.ts';
 import { type SyncTelemetry, TARGET_OUTCOMES } from './secrets/sync.ts';
@@ -162,7 +162,7 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
     ['ingresstls'],
   );
   /** The stages of each IngressTLS's last accepted source. */
-  const acceptedStages = new Map<string, ExpiryStages>();
+  const acceptedStages = new Map<string, ExpiryAlertTimes>();
   const condition = metrics.gauge('tls_condition', '1 if the condition is True.', ['ingresstls', 'type']);
   return {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
@@ -177,7 +177,7 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
     }: {
       name: string;
       status: IngressTlsStatus;
-      stages: ExpiryStages | undefined;
+      stages: ExpiryAlertTimes | undefined;
     }) {
       for (const [state, count] of Object.entries(status.targets ?? {}))
         targets.set({ ingresstls: name, state }, count);

@@ -9,7 +9,7 @@ import {
 } from './kube/client.ts';
 import { type Reflector, type ReflectorTelemetry, startReflector } from './kube/reflector.ts';
 import type { NamespaceFacts } from './secrets/selection.ts';
-import { type TargetView, toTargetView } from './secrets/write-target.ts';
+import { type CachedSecretSummary, toCachedSecretSummary } from './secrets/write-target.ts';
 import type { IngressTls } from './spec.ts';
 
 /**
@@ -20,7 +20,7 @@ export type Watches = AsyncDisposable & {
   ingresses: Reflector<IngressTls>;
   namespaces: Reflector<NamespaceFacts>;
   /** Returns the Secrets with this name in all namespaces. The watch starts on the first call. */
-  watchSecrets(name: string): Reflector<TargetView>;
+  watchSecrets(name: string): Reflector<CachedSecretSummary>;
   /** Stops watching names that are no longer in use. */
   keepOnly(names: ReadonlySet<string>): Promise<void>;
 };
@@ -37,7 +37,7 @@ export type WatchesOptions = {
 export function startWatches(client: KubeClient, options: WatchesOptions): Watches {
   const { relistMs, silenceMs, telemetry } = options;
   const common = { relistMs, silenceMs, telemetry };
-  const secrets = new Map<string, Reflector<TargetView>>();
+  const secrets = new Map<string, Reflector<CachedSecretSummary>>();
   const ingresses = startIngressWatch(client, common, options.onIngress);
   const namespaces = startReflector<NamespaceFacts>(client, {
     ...common,
@@ -57,11 +57,11 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
     watchSecrets(name) {
       const existing = secrets.get(name);
       if (existing !== undefined) return existing;
-      const reflector = startReflector<TargetView>(client, {
+      const reflector = startReflector<CachedSecretSummary>(client, {
         ...common,
         path: '/api/v1/secrets',
         fieldSelector: `metadata.name=${name}`,
-        transform: (object) => toTargetView(object as KubeSecret),
+        transform: (object) => toCachedSecretSummary(object as KubeSecret),
         onChange: (key) => options.onSecret(name, key.split('/', 1)[0] as string),
       });
       secrets.set(name, reflector);

@@ -6,13 +6,20 @@ import { startNodes, type TestNode, type TestNodes } from '@colonnade/test-suppo
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { createNodeSession, type NodeSession, type NodeSessionAccess } from '../src/nodes/session.ts';
 import { sha256Hex } from '../src/rules/certificates.ts';
-import { NO_FILE } from '../src/rules/node-facts.ts';
+import { MISSING_FILE_HASH } from '../src/rules/node-facts.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 250 };
-const JOURNAL = { version: 1, phase: 'forward', target: 'x', previous: NO_FILE, oldProcesses: [], parks: 1 };
+const JOURNAL = {
+  version: 1,
+  phase: 'forward',
+  target: 'x',
+  previous: MISSING_FILE_HASH,
+  oldProcesses: [],
+  parks: 1,
+};
 /** Arming and parking must each finish within this time, even on a slow machine. */
 const RESTORE_MS = 10_000;
 

@@ -24,7 +24,7 @@ import {
   MERGE_PATCH,
   secretPath,
 } from '../src/kube/client.ts';
-import { toTargetView, writeTarget } from '../src/secrets/write-target.ts';
+import { toCachedSecretSummary, writeTargetSecret } from '../src/secrets/write-target.ts';
 
 const POLICY = `apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -161,7 +161,7 @@ describe('a rotator on a real API server that logs its requests', {
       return { racingClient, counts };
     };
     const write = async (racingClient: KubeClient) => {
-      const existing = toTargetView(await client.request<KubeSecret>('GET', path));
+      const existing = toCachedSecretSummary(await client.request<KubeSecret>('GET', path));
       const job = {
         namespace: 'busy',
         secretName: 'ingress-tls',
@@ -170,7 +170,7 @@ describe('a rotator on a real API server that logs its requests', {
         createIfMissing: false,
         owner: 'me',
       };
-      return writeTarget(racingClient, job);
+      return writeTargetSecret(racingClient, job);
     };
 
     test('keeps both writes, after a 409 for each race', async () => {

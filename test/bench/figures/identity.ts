@@ -2,15 +2,15 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import path from 'node:path';
 import {
   encode,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   taskStateSubject,
   WORKLOAD_AUDIENCE,
   WORKLOAD_TOKEN_TYP,
-  zTaskEntry,
-  zTaskHeartbeat,
+  zTaskBucketHeartbeat,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
-import { createTaskView, createWorkloadVerifier } from '@colonnade/identity';
+import { createLiveTaskCache, createWorkloadVerifier } from '@colonnade/identity';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { jwtVerify, SignJWT } from 'jose';
@@ -88,20 +88,20 @@ function sign(privateKey: ReturnType<typeof generateKeyPairSync>['privateKey']):
 
 /** Opens a task view like the one in crypto-kms, backed by a simulated bucket with a heartbeat. */
 async function openTaskView() {
-  const payload = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: null });
+  const payload = encode(zTaskLivenessEntry, { v: 1, live: true, expires_at_ms: null });
   const tasks = Array.from({ length: TASKS }, (_, index) => (index === 0 ? TASK : `task-${index}`));
   const entries = tasks.map((id, index) => ({ subject: taskStateSubject(id), seq: index + 1, payload }));
   let seq = TASKS;
   const read = async (afterSeq: number) => {
     seq += 1;
     const heartbeat = {
-      subject: TASK_HEARTBEAT_SUBJECT,
+      subject: TASK_BUCKET_HEARTBEAT_SUBJECT,
       seq,
-      payload: encode(zTaskHeartbeat, { v: 1, count: seq }),
+      payload: encode(zTaskBucketHeartbeat, { v: 1, count: seq }),
     };
     return [...entries.slice(afterSeq), heartbeat];
   };
-  const taskView = createTaskView({ read });
+  const taskView = createLiveTaskCache({ read });
   const view = { ...taskView, ...startJob({ everyMs: 500, run: taskView.refresh }) };
   await waitFor('the view', () =>
     view.requireLive(TASK).then(

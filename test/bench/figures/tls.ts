@@ -12,9 +12,9 @@ import {
 } from '../../../services/tls-rotator/src/kube/client.ts';
 import { createSecretSync } from '../../../services/tls-rotator/src/secrets/sync.ts';
 import {
+  type CachedSecretSummary,
   type TargetData,
-  type TargetView,
-  toTargetView,
+  toCachedSecretSummary,
 } from '../../../services/tls-rotator/src/secrets/write-target.ts';
 import { type BenchFigure, withRatioGoal } from '../figure.ts';
 import { computeSpread, interleaveTrials } from '../measure.ts';
@@ -35,7 +35,7 @@ export const tlsFigure: BenchFigure = {
     const file = await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' });
     using client = createKubeClient(file);
     const names = Array.from({ length: NAMESPACES }, (_, i) => `n${i}`);
-    const views = new Map<string, TargetView>();
+    const views = new Map<string, CachedSecretSummary>();
     report(`${NAMESPACES} namespaces`);
     await forEachConcurrently(names, (name) => createTarget(client, name));
     const relist = () => refreshViews(client, views);
@@ -97,7 +97,7 @@ function buildTargetData(round: number): TargetData {
   return { 'tls.crt': text(4000), 'tls.key': text(1700) };
 }
 
-function createTrial(client: KubeClient, names: readonly string[], views: Map<string, TargetView>) {
+function createTrial(client: KubeClient, names: readonly string[], views: Map<string, CachedSecretSummary>) {
   let writes = 0;
   const noop = () => {};
   const telemetry = {
@@ -122,7 +122,8 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
         selection: { targets: names, terminating: [], absent: [] },
         targets: {
           get: (namespace) => views.get(namespace),
-          recordWrite: (secret) => void views.set(secret.metadata.namespace ?? '', toTargetView(secret)),
+          recordWrite: (secret) =>
+            void views.set(secret.metadata.namespace ?? '', toCachedSecretSummary(secret)),
         },
       });
       if (counts.updated + counts.unchanged !== names.length) throw new Error(JSON.stringify(counts));
@@ -134,7 +135,7 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
 async function timeBarePatches(
   client: KubeClient,
   names: readonly string[],
-  views: Map<string, TargetView>,
+  views: Map<string, CachedSecretSummary>,
   data: TargetData,
 ) {
   const startedMs = performance.now();
@@ -162,12 +163,12 @@ function measureHeapMb(): number {
   return process.memoryUsage().heapUsed / 1e6;
 }
 
-async function refreshViews(client: KubeClient, views: Map<string, TargetView>): Promise<void> {
+async function refreshViews(client: KubeClient, views: Map<string, CachedSecretSummary>): Promise<void> {
   const query = { fieldSelector: `metadata.name=${SECRET}` };
   const { items } = await client.request<{ items: readonly KubeSecret[] }>('GET', '/api/v1/secrets', {
     query,
   });
-  for (const secret of items) views.set(secret.metadata.namespace ?? '', toTargetView(secret));
+  for (const secret of items) views.set(secret.metadata.namespace ?? '', toCachedSecretSummary(secret));
 }
 
 async function forEachConcurrently(

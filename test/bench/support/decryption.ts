@@ -1,8 +1,8 @@
 import type { Bus } from '@colonnade/bus';
-import { encodeTree, kmsOpenForMerger, kmsSeal, startCall, zEnc } from '@colonnade/contracts';
+import { encodeTree, kmsDecryptForMerger, kmsSeal, startCall, zEnc } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { createBundleOpener } from '../../../services/pillar-merger/src/bundles/open.ts';
+import { createBundledSecretDecryptor } from '../../../services/pillar-merger/src/bundles/open.ts';
 import { BENCH_MINION, type BenchStack, connectAs } from './bench-stack.ts';
 
 const BUNDLE_BYTES = 1024 * 1024;
@@ -30,7 +30,7 @@ export async function prepareDecryption(
     return { context: contexts[i] as (typeof contexts)[number], enc: encodeTree(zEnc, item.result) as Value };
   });
   const bus = await connectAs(stack, 'pillar-merger');
-  const decryptFromBundles = createBundleOpener(bus, BUNDLE_BYTES);
+  const decryptFromBundles = createBundledSecretDecryptor(bus, BUNDLE_BYTES);
   const records = items.map(({ context: { tgt_type, tgt_id, ...fields }, enc }) => ({
     ...fields,
     tgtType: tgt_type,
@@ -47,7 +47,7 @@ export async function prepareDecryption(
     },
     async open() {
       const message = { token, master, minion_id: BENCH_MINION, items };
-      const reply = await bus.request(kmsOpenForMerger, message, startCall(10_000));
+      const reply = await bus.request(kmsDecryptForMerger, message, startCall(10_000));
       for (const item of reply.items)
         if (!item.ok) throw new Error(`could not decrypt an item: ${item.error.code}`);
     },

@@ -3,7 +3,7 @@ import { minionTarget } from '@colonnade/contracts';
 import { type Collection, MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { packStoredValue } from '../../../packages/estate-store/src/mongo/stored-value.ts';
-import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
+import { COLLECTION_NAME_BY_TABLE } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { FILLER_VALUE } from './fill-store.ts';
 
 const MINION_BATCH_SIZE = 500;
@@ -24,7 +24,7 @@ export async function fillMongo(
   report: (text: string) => void,
 ): Promise<void> {
   await using client = new MongoClient(mongoUrl);
-  const getCollection = (table: FilledTable) => client.db().collection(TABLE_NAMES[table]);
+  const getCollection = (table: FilledTable) => client.db().collection(COLLECTION_NAME_BY_TABLE[table]);
   const insert = (table: FilledTable, rows: readonly object[]) =>
     getCollection(table).insertMany(
       rows.map((row) => toDocument(table, row)),

@@ -12,7 +12,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
-import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
+import { COLLECTION_NAME_BY_TABLE } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { addSchema, type BenchStack, importRecords } from './bench-stack.ts';
 import { openBenchStore } from './fill-store.ts';
 
@@ -168,7 +168,7 @@ async function insertInventories(mongoUrl: string, shape: EstateShape): Promise<
     );
   await client
     .db()
-    .collection(TABLE_NAMES.inventories)
+    .collection(COLLECTION_NAME_BY_TABLE.inventories)
     .insertMany(documents, { writeConcern: { w: 'majority' } });
 }
 

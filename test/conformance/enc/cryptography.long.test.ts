@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import {
   ColonnadeError,
   collectionTarget,
+  type DecryptContext,
   encodeTree,
   minionTarget,
-  type OpenContext,
   pillarAad,
   type ResolvedTarget,
   rootTarget,
@@ -42,18 +42,18 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
 
   test(`${COUNT} values encrypted by Python decrypt here`, () => {
     const sealed = runPython('seal', (index) => ({
-      context: contexts[index] as OpenContext,
+      context: contexts[index] as DecryptContext,
       value: values[index] as Value,
     }));
     for (const [index, line] of sealed.entries()) {
-      const opened = openValue(keys, buildAad(contexts[index] as OpenContext), parseValue(line));
+      const opened = openValue(keys, buildAad(contexts[index] as DecryptContext), parseValue(line));
       assert.equal(stringifyCanonical(opened), stringifyCanonical(values[index] as Value), `value ${index}`);
     }
   });
 
   test(`${COUNT} values encrypted here decrypt in Python, byte for byte`, () => {
     const opened = runPython('open', (index) => ({
-      context: contexts[index] as OpenContext,
+      context: contexts[index] as DecryptContext,
       enc: sealLocally(index),
     }));
     for (const [index, line] of opened.entries())
@@ -75,13 +75,13 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
   function sealLocally(index: number): Value {
     return encodeTree(
       zEnc,
-      sealValue(keys, buildAad(contexts[index] as OpenContext), values[index] as Value),
+      sealValue(keys, buildAad(contexts[index] as DecryptContext), values[index] as Value),
     );
   }
 
   /** Alters one part of an encrypted value or its context. */
-  function corruptOnePart(index: number, enc: Value): { context: OpenContext; enc: Value } {
-    const context = contexts[index] as OpenContext;
+  function corruptOnePart(index: number, enc: Value): { context: DecryptContext; enc: Value } {
+    const context = contexts[index] as DecryptContext;
     const fields = ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'] as const;
     const field = fields[index % 5];
     if (field === undefined) return { context: { ...context, name: `${context.name}x` }, enc };
@@ -93,7 +93,7 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
   }
 });
 
-function buildAad(context: OpenContext): string {
+function buildAad(context: DecryptContext): string {
   return pillarAad({
     tgtType: context.tgt_type,
     tgtId: context.tgt_id,
@@ -103,7 +103,7 @@ function buildAad(context: OpenContext): string {
 }
 
 /** Generates every kind of target, with IDs and names in any writing system. */
-function arbitraryContext(): fc.Arbitrary<OpenContext> {
+function arbitraryContext(): fc.Arbitrary<DecryptContext> {
   const id = fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: 12 })
     .map((text) => text.replace(/[:;,/\\\s]/gu, '_'));

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import * as contracts from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { HEARTBEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
+import { BACKUP_HEARTBEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
 import { shellQuote } from '../../../packages/deploy/src/text.ts';
 import { recomputeBackupChecksums } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
@@ -169,7 +169,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     });
     await site.run('kill -KILL $(cat pid)');
     await site.assertRefused('colonnade backup create second', /another backup or restore is running/u);
-    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${HEARTBEAT_FILE}`);
+    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BACKUP_HEARTBEAT_FILE}`);
     await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', ROLLOUT_WAIT);
     await site.assertRefused('colonnade backup verify broken', /not a complete backup/u);
   });

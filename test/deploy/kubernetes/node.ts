@@ -2,12 +2,7 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  getToolsCacheDir,
-  installDebianPackages,
-  installOnce,
-  runCommand,
-} from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, runCommand, unpackDebianPackages } from '@colonnade/embedded/servers';
 import { installFromConda } from '@colonnade/test-support/conda';
 import { runKubeadm } from '@colonnade/test-support/kubeadm/kubeadm';
 import {
@@ -97,6 +92,6 @@ async function startControllers(
 
 async function unpackNftables(): Promise<string> {
   const dir = path.join(getToolsCacheDir(process.env), `nftables-debian-${process.arch}`);
-  await installOnce(dir, (partialDir) => installDebianPackages('nft', ['nftables'], partialDir, process.env));
+  await installOnce(dir, (partialDir) => unpackDebianPackages('nft', ['nftables'], partialDir, process.env));
   return dir;
 }

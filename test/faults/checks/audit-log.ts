@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { listLogParts, verifyLog } from '@colonnade/audit-log';
+import { listLogSegments, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import { readAnchors, readStreamInfo } from '@colonnade/test-support/streams';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -42,7 +42,7 @@ export async function checkAuditLog(
 
 /** Returns the lines of each file, oldest first. A long run on a fast machine fills more than one. */
 async function readLogFiles(logPath: string, kind: 'log' | 'journal'): Promise<string[][]> {
-  const files = (await listLogParts(logPath)).flatMap((part) => part[kind] ?? []);
+  const files = (await listLogSegments(logPath)).flatMap((part) => part[kind] ?? []);
   return await Promise.all(files.map(async (file) => (await readFile(file, 'utf8')).match(/[^\n]+/gu) ?? []));
 }
 

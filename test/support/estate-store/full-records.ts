@@ -1,4 +1,4 @@
-import type { EstateStore, Mutation, Records } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, RecordByTable } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
@@ -6,7 +6,7 @@ type Bookkeeping = 'proposals' | 'proposed' | 'former' | 'notes' | 'minion_state
 /** The ticks are left out, because they depend on the order of the writes. */
 type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
 export type FullRecords = {
-  [T in Exclude<keyof Records, Bookkeeping>]: Required<Omit<Records[T], TickField>>;
+  [T in Exclude<keyof RecordByTable, Bookkeeping>]: Required<Omit<RecordByTable[T], TickField>>;
 };
 
 const writeMetadata = { createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS };

@@ -1,16 +1,16 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { createRoute } from '@colonnade/bus';
+import { createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   decode,
-  estateListAffected,
-  hooksAccepted,
-  hooksGenerate,
-  hooksGenerations,
+  estateListAffectedMinions,
+  hooksGetAcceptedPillar,
   hooksHistory,
+  hooksListGenerations,
+  hooksRequestGeneration,
   mergerCompile,
-  mergerRefresh,
+  mergerRequestMinionRefresh,
   startCall,
   VITALS_SUBJECT,
   zVitals,
@@ -45,12 +45,12 @@ export async function prepareHosts(
   const serviceInfo = { version: '0.0.0', description: 'test' };
   const facts = { master: 'east', hostname: 'h', agent_type: 'salt', roles: [] };
   await api.serve({ name: 'pillar-api', ...serviceInfo }, [
-    createRoute(estateListAffected, async () => ({
+    createBusRoute(estateListAffectedMinions, async () => ({
       minions: [...pillars.keys()].map((id) => ({ ...facts, id })),
     })),
   ]);
   await merger.serve({ name: 'pillar-merger', ...serviceInfo }, [
-    createRoute(mergerCompile, async ({ minions }) => ({
+    createBusRoute(mergerCompile, async ({ minions }) => ({
       clock: 1,
       items: minions.map(({ minion_id: id }) => {
         const served = id.startsWith('served') ? { sources: [] } : {};
@@ -60,7 +60,7 @@ export async function prepareHosts(
         };
       }),
     })),
-    createRoute(mergerRefresh, async ({ minions }) => {
+    createBusRoute(mergerRequestMinionRefresh, async ({ minions }) => {
       if (salt.isDown) throw new ColonnadeError('unavailable', 'Redis is away');
       salt.refreshed.push(...minions);
       return { entry: '1-0' };
@@ -68,7 +68,7 @@ export async function prepareHosts(
   ]);
   const operator = await bus.connectRaw('operator');
   const fetchNewestGeneration = async () =>
-    (await api.request(hooksGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
+    (await api.request(hooksListGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
   const buildEnv = (host: string, overrides: Record<string, string> = {}) => ({
     ...prepared.env,
     HOOKS_STATE_DIR: path.join(dir, host),
@@ -115,13 +115,13 @@ export async function prepareHosts(
     async changePillars(values: Record<string, string> = {}) {
       const before = await waitFor('a leader', fetchNewestGeneration, LONG_WAIT);
       for (const [id, value] of Object.entries(values)) pillars.set(id, value);
-      await api.request(hooksGenerate, { all: false }, startCall(30_000));
+      await api.request(hooksRequestGeneration, { all: false }, startCall(30_000));
       await waitFor('a generation', async () => (await fetchNewestGeneration()) !== before, LONG_WAIT);
     },
     /** Returns the value that a master with `serve: generation` would get. */
     async fetchServedValue(id: string, budgetMs = 30_000) {
       const { pillar } = await merger.request(
-        hooksAccepted,
+        hooksGetAcceptedPillar,
         { master: 'east', minion_id: id },
         startCall(budgetMs),
       );

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { getToolsCacheDir, installDebianPackages, installOnce } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, unpackDebianPackages } from '@colonnade/embedded/servers';
 import { installFromConda } from '../conda.ts';
 
 const PACKAGES = ['containerd', 'runc', 'containernetworking-plugins', 'busybox-static'];
@@ -28,7 +28,7 @@ export async function installNodePrograms(): Promise<NodePrograms> {
     installFromConda('kubelet'),
     installOnce(dir, async (partial) => {
       console.error(`colonnade: ${PACKAGES.join(', ')} from Debian ...`);
-      await installDebianPackages('containerd', PACKAGES, partial, process.env);
+      await unpackDebianPackages('containerd', PACKAGES, partial, process.env);
     }),
   ]);
   return { servers, node, debian: path.join(dir, 'root') };

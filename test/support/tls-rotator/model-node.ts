@@ -3,7 +3,10 @@ import {
   type NodeJournal,
   parseJournal,
 } from '../../../services/tls-rotator/src/rules/node-facts.ts';
-import type { NodeAction, NodeContext } from '../../../services/tls-rotator/src/rules/node-state-machine.ts';
+import type {
+  ApiServerConditions,
+  NodeAction,
+} from '../../../services/tls-rotator/src/rules/node-state-machine.ts';
 
 export const NODE_FAULTS = [
   'the new CA crashes it',
@@ -72,7 +75,7 @@ export class ModelNode {
     };
   }
 
-  probe(): NodeContext {
+  probe(): ApiServerConditions {
     const ready = this.isReady();
     const loaded = ready && !this.faults.has('it reports no hash') ? this.process?.loaded : undefined;
     return { ready, loaded, gate: undefined };

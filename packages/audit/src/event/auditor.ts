@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
 import {
-  AUDIT_TRACE_ID,
   type AuditEvent,
   type AuditStage,
   auditSubject,
   type BusUser,
   ColonnadeError,
   startCall,
+  TRACE_ID_ANNOTATION,
 } from '@colonnade/contracts';
 import { getCurrentTraceId, withSpan } from '@colonnade/service-kit/spans';
 import type { PolicyEvaluator } from '../policy/evaluate.ts';
@@ -45,7 +45,7 @@ export type AuditSpan = {
 export type Auditor = { begin(request: AuditRequest): AuditSpan };
 
 /** A span with all the stages of an HTTP request. */
-export type RequestSpan = AuditSpan & {
+export type HttpAuditSpan = AuditSpan & {
   level: AuditLevel;
   /**
    * Records the start of a long-running response.
@@ -67,7 +67,7 @@ export type RequestSpan = AuditSpan & {
 };
 
 export type AuditRecorder = {
-  begin(request: AuditRequest): RequestSpan;
+  begin(request: AuditRequest): HttpAuditSpan;
   /** Whether the policy wants no record of this publish of events, provided that it succeeds. */
   shouldDropPublish(request: AuditRequest): boolean;
   /** @throws ColonnadeError `bus_unavailable` */
@@ -169,7 +169,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
 function withTraceId(request: AuditRequest): AuditRequest {
   const traceId = getCurrentTraceId();
   if (traceId === undefined) return request;
-  return { ...request, annotations: { [AUDIT_TRACE_ID]: traceId, ...request.annotations } };
+  return { ...request, annotations: { [TRACE_ID_ANNOTATION]: traceId, ...request.annotations } };
 }
 
 function withAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>): Promise<void> {
@@ -187,7 +187,7 @@ type SpanDeps = {
   telemetry: AuditTelemetry;
 };
 
-function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDeps): RequestSpan {
+function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDeps): HttpAuditSpan {
   const { requestBatcher, responseBatcher, batchByRecord, batcher, retryingBatcher, telemetry } = deps;
   const auditID = request.auditID ?? randomUUID();
   const receivedAt = formatMicroTime(request.receivedAtMs);

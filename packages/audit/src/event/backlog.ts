@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type AuditBatch, type BatchPublisher, createBatcher } from './batcher.ts';
 import type { AuditTelemetry } from './telemetry.ts';
@@ -23,7 +23,7 @@ export type AuditBacklogOptions = {
   flushMs?: number;
 };
 
-const BACKOFF: Backoff = { firstMs: 100, maxMs: 2000 };
+const BACKOFF: BackoffOptions = { firstMs: 100, maxMs: 2000 };
 
 export function createAuditBacklog(options: AuditBacklogOptions): AuditBacklog {
   const { auditor, telemetry, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;

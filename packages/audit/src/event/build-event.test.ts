@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { AUDIT_TRUNCATED, decodeAuditMessage, encode, LIMITS, zAuditEvent } from '@colonnade/contracts';
+import { decodeAuditMessage, encode, LIMITS, TRUNCATED_ANNOTATION, zAuditEvent } from '@colonnade/contracts';
 import { fc } from '@colonnade/test-support/property';
 import { buildEvent, encodeEvent, MAX_EVENT_BYTES } from './build-event.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
@@ -43,7 +43,7 @@ describe('an event', () => {
         assert.ok(!Buffer.from(bytes).includes('\n'), 'one line');
         const [event, ...others] = decodeAuditMessage(bytes);
         assert.equal(others.length, 0);
-        const isTruncated = event?.annotations?.[AUDIT_TRUNCATED] === 'true';
+        const isTruncated = event?.annotations?.[TRUNCATED_ANNOTATION] === 'true';
         assert.equal(isTruncated, typeof outcome.requestObject === 'string');
         assert.equal(event?.requestObject, isTruncated ? undefined : null);
       }),

@@ -1,8 +1,7 @@
 import {
+  ALWAYS_RECORDED_ANNOTATION,
   AUDIT_API_GROUP,
   AUDIT_API_VERSION,
-  AUDIT_FLOOR,
-  AUDIT_TRUNCATED,
   type AuditEvent,
   type AuditStage,
   clipText,
@@ -10,6 +9,7 @@ import {
   LIMITS,
   maskTokens,
   type ObjectRef,
+  TRUNCATED_ANNOTATION,
   zAuditEvent,
 } from '@colonnade/contracts';
 import { stringifyCanonical } from '@colonnade/value';
@@ -81,7 +81,10 @@ export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint
   const encoded = hasBody ? encode(zAuditEvent, event) : Buffer.from(stringifyBodilessEvent(event));
   if (encoded.length <= maxBytes) return encoded;
   const { requestObject: _request, responseObject: _response, ...rest } = event;
-  return encode(zAuditEvent, { ...rest, annotations: { ...event.annotations, [AUDIT_TRUNCATED]: 'true' } });
+  return encode(zAuditEvent, {
+    ...rest,
+    annotations: { ...event.annotations, [TRUNCATED_ANNOTATION]: 'true' },
+  });
 }
 
 /**
@@ -175,6 +178,6 @@ function buildAnnotations(
 ): Record<string, string> | undefined {
   const entries = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST_ITEMS);
   const clipped = entries.map(([key, text]) => [clip(key, 256), clip(text)]);
-  const allEntries = floor ? [[AUDIT_FLOOR, 'true'], ...clipped] : clipped;
+  const allEntries = floor ? [[ALWAYS_RECORDED_ANNOTATION, 'true'], ...clipped] : clipped;
   return allEntries.length === 0 ? undefined : Object.fromEntries(allEntries);
 }

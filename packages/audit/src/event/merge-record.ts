@@ -1,6 +1,6 @@
 // pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
 import type { Auditor } from './auditor.ts';
-import { type AuditRequest, buildMergeRef } from './request.ts';
+import { type AuditRequest, buildMergedPillarObjectRef } from './request.ts';
 
 /** The maximum length of a pillarenv in a record, in characters. */
 export const MAX_PILLARENV_CHARS = 1024;
@@ -13,12 +13,12 @@ export function buildMergeAuditRequest({ master, minionId, receivedAtMs }: Merge
     verb: 'get',
     requestURI: `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`,
     user: { username: `master:${master}`, groups: ['colonnade:masters'] },
-    objectRef: buildMergeRef(master, minionId),
+    objectRef: buildMergedPillarObjectRef(master, minionId),
     receivedAtMs,
   } satisfies AuditRequest;
 }
 
-export type MergeRecord = {
+export type MergeAuditSpan = {
   /**
    * Records what is about to be returned, using counts and names but never values. Concurrent merges share one
    * acknowledgement.
@@ -28,10 +28,10 @@ export type MergeRecord = {
 };
 
 /** Begins the record of a successful merge. */
-export function beginMergeRecord(
+export function beginMergeAuditSpan(
   auditor: Auditor,
   request: Merge & { minionId: string; pillarenv: string },
-): MergeRecord {
+): MergeAuditSpan {
   const span = auditor.begin(buildMergeAuditRequest(request));
   return {
     store: ({ clock, secrets, generation }) =>

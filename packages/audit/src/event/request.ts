@@ -59,14 +59,14 @@ export function toAuditAttributes(request: AuditRequest): AuditAttributes {
 }
 
 /** The known parts of a pillar's identity: its target, name and pid. */
-export type PillarRefFields = { tgtType?: string; tgtId?: string; name?: string; pid?: string };
+export type PillarObjectRefFields = { tgtType?: string; tgtId?: string; name?: string; pid?: string };
 
 /**
  * Builds a pillar's objectRef. The namespace is the target type (`root`, `minion`), or `collection:<id>` for a
  * collection. The name is the pillar's name, and the uid is its pid.
  */
-export function buildPillarRef(
-  { tgtType, tgtId, name, pid }: PillarRefFields,
+export function buildPillarObjectRef(
+  { tgtType, tgtId, name, pid }: PillarObjectRefFields,
   subresource?: string,
 ): ObjectRef {
   const namespace = tgtType === 'collection' && tgtId !== undefined ? `collection:${tgtId}` : tgtType;
@@ -74,6 +74,6 @@ export function buildPillarRef(
 }
 
 /** Builds the objectRef of a minion's merged pillar. */
-export function buildMergeRef(master: string, minionId: string | undefined): ObjectRef {
+export function buildMergedPillarObjectRef(master: string, minionId: string | undefined): ObjectRef {
   return { resource: 'minions', subresource: 'pillar', namespace: master, name: minionId };
 }

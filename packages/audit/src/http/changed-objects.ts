@@ -1,4 +1,4 @@
-import { AUDIT_PART_OF, type ObjectRef } from '@colonnade/contracts';
+import { type ObjectRef, PARENT_REQUEST_ANNOTATION } from '@colonnade/contracts';
 import type { AuditRecorder } from '../event/auditor.ts';
 import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditRequest } from '../event/request.ts';
@@ -25,7 +25,7 @@ export async function recordChangedObjects(
 ): Promise<void> {
   let isStreamAccepting = true;
   const store = async (change: ChangedObject) => {
-    const annotations = { ...change.annotations, [AUDIT_PART_OF]: auditID };
+    const annotations = { ...change.annotations, [PARENT_REQUEST_ANNOTATION]: auditID };
     const span = auditor.begin({ ...request, ...change, annotations });
     try {
       if (isStreamAccepting) return await span.completeBatched(SUCCESS_OUTCOME);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { buildMergeRef, buildPillarRef, toAuditAttributes } from '../event/request.ts';
+import { buildMergedPillarObjectRef, buildPillarObjectRef, toAuditAttributes } from '../event/request.ts';
 import { describeRequest, getExplainRefFromBody, getPillarRefFromBody } from './describe-request.ts';
 
 const CASES: readonly (readonly [
@@ -107,9 +107,9 @@ describe('how API requests appear to a policy', () => {
   });
 
   test("a pillar's namespace is its target type or its collection", () => {
-    assert.equal(buildPillarRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
-    assert.equal(buildPillarRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
-    assert.equal(buildPillarRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
+    assert.equal(buildPillarObjectRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
+    assert.equal(buildPillarObjectRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
+    assert.equal(buildPillarObjectRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
     const createdRef = getPillarRefFromBody({ tgt_type: 'collection', collection_id: 'c1', name: 'x' });
     assert.deepEqual(omitUndefined(createdRef), {
       resource: 'pillars',
@@ -127,7 +127,7 @@ describe('how API requests appear to a policy', () => {
       verb: 'get',
       requestURI: '/x',
       user,
-      objectRef: buildMergeRef('m1', 'web-1'),
+      objectRef: buildMergedPillarObjectRef('m1', 'web-1'),
     });
     assert.deepEqual(merge, {
       user: { name: 'a', groups: ['g'] },

@@ -1,5 +1,5 @@
 import { type ObjectRef, OPERATIONS, type Operation } from '@colonnade/contracts';
-import { buildPillarRef } from '../event/request.ts';
+import { buildPillarObjectRef } from '../event/request.ts';
 
 /** A request's verb and object, in Kubernetes terms. */
 export type RequestDescription = { verb: string; objectRef: ObjectRef | undefined };
@@ -68,7 +68,7 @@ function parseObjectRef(segments: readonly string[], params: Readonly<Record<str
 /** Moves the ID from `name` to `uid`, because a pillar's URL contains its pid rather than its name. */
 function normalizePillarRef(ref: ObjectRef): ObjectRef {
   if (ref.resource !== 'pillars') return ref;
-  return buildPillarRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
+  return buildPillarObjectRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
 }
 
 /** Returns the minion that a `GET /explain` request refers to. */
@@ -102,7 +102,7 @@ export function getPillarRefFromBody(body: unknown, subresource?: string): Objec
   const tgtType = toNonEmptyString(fields.tgt_type);
   const tgtId = toNonEmptyString(fields.collection_id) ?? toNonEmptyString(fields.tgt_id);
   const name = toNonEmptyString(fields.name);
-  return buildPillarRef(
+  return buildPillarObjectRef(
     {
       ...(tgtType === undefined ? {} : { tgtType }),
       ...(tgtId === undefined ? {} : { tgtId }),

@@ -8,5 +8,10 @@ export {
   type RouteInfo,
 } from './describe-request.ts';
 export { maskBody } from './masked-bodies.ts';
-export { type AuditPlugin, type AuditPluginOptions, createAuditPlugin, type RouteAudit } from './plugin.ts';
+export {
+  type AuditPlugin,
+  type AuditPluginOptions,
+  createAuditPlugin,
+  type RouteAuditOptions,
+} from './plugin.ts';
 export { AUDIT_MODES, type AuditMode } from './record.ts';

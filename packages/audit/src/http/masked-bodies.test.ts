@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import {
   secretField,
-  zDefaultsPut,
   zExplainResponse,
   zManualRunResult,
   zMasterCreated,
   zPillarCreate,
   zPillarPage,
-  zPillarReveal,
   zPillarSearch,
   zPillarUnsealed,
   zPillarUpdate,
   zPillarVersions,
   zProblemDocument,
+  zRevealedSecret,
   zTaskCreate,
+  zTemplateDefaultsPut,
   zTokenCreated,
   zValue,
 } from '@colonnade/contracts';
@@ -51,8 +51,8 @@ describe('masking secrets in API bodies', () => {
     assert.deepEqual(maskPlainBody(zPillarCreate, create, false), { ...create, value: MASK });
     const pillars = [{ name: 'n', value: 'x' }];
     const masked = [{ name: 'n', value: MASK }];
-    assert.deepEqual(maskPlainBody(zDefaultsPut, { pillars }), { pillars });
-    assert.deepEqual(maskPlainBody(zDefaultsPut, { pillars }, false), { pillars: masked });
+    assert.deepEqual(maskPlainBody(zTemplateDefaultsPut, { pillars }), { pillars });
+    assert.deepEqual(maskPlainBody(zTemplateDefaultsPut, { pillars }, false), { pillars: masked });
     assert.deepEqual(maskPlainBody(zTaskCreate, { tpl_id: 't', pillars }, false), {
       tpl_id: 't',
       pillars: masked,
@@ -80,7 +80,7 @@ describe('masking secrets in API bodies', () => {
   });
 
   test('masks values that are shown only once: reveals, tokens and passwords', () => {
-    assert.deepEqual(maskPlainBody(zPillarReveal, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
+    assert.deepEqual(maskPlainBody(zRevealedSecret, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
       pid: 'p',
       name: 'n',
       value: MASK,

@@ -1,4 +1,9 @@
-import { AUDIT_TRUNCATED, SECRET_MASK, secretFields, zProblemDocument } from '@colonnade/contracts';
+import {
+  SECRET_MASK,
+  secretFieldRegistry,
+  TRUNCATED_ANNOTATION,
+  zProblemDocument,
+} from '@colonnade/contracts';
 import { parseValue, type Value } from '@colonnade/value';
 import { z } from 'zod';
 import { MAX_EVENT_BYTES } from '../event/build-event.ts';
@@ -50,7 +55,7 @@ function maskRequestBody({ request, hasRequest, requestSchema }: Bodies, accepte
 function maskResponseBody({ response, responseSchema }: Bodies, accepted: boolean): BodyFields {
   const isBytes = typeof response === 'string' || response instanceof Uint8Array;
   if (!isBytes || response.length === 0) return {};
-  if (response.length > MAX_EVENT_BYTES) return { annotations: { [AUDIT_TRUNCATED]: 'true' } };
+  if (response.length > MAX_EVENT_BYTES) return { annotations: { [TRUNCATED_ANNOTATION]: 'true' } };
   const schema = accepted ? responseSchema : zProblemDocument;
   const value = schema === undefined ? undefined : tryParse(response);
   const masked = schema === undefined || value === undefined ? undefined : maskBody(schema, value, accepted);
@@ -83,7 +88,7 @@ export function maskBody(schema: z.ZodType, body: Value, accepted: boolean): Val
 }
 
 function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean): Value {
-  if (secretFields.get(schema)?.isSecret(parent, accepted) === true) return SECRET_MASK;
+  if (secretFieldRegistry.get(schema)?.isSecret(parent, accepted) === true) return SECRET_MASK;
   if (schema instanceof z.ZodNullable && node === null) return node;
   const inner = unwrap(schema);
   if (inner !== undefined) return mask(inner, node, parent, accepted);

@@ -12,15 +12,15 @@ import { maskBodies } from './masked-bodies.ts';
 import {
   type AuditMode,
   chooseAuditMode,
-  createRequestRecord,
+  createRequestRecorder,
   getClientAuditId,
   getSourceIPs,
   getUserAgent,
-  type RequestRecord,
+  type RequestRecorder,
 } from './record.ts';
 
 /** A route's audit options, set in its `config.audit`. */
-export type RouteAudit = {
+export type RouteAuditOptions = {
   /** The body schemas. A body without a schema is not recorded, because its secrets cannot be located. */
   request?: z.ZodType;
   response?: z.ZodType;
@@ -40,7 +40,7 @@ export type RouteAudit = {
 
 type RequestState = {
   auditID: string;
-  record: RequestRecord | undefined;
+  record: RequestRecorder | undefined;
   /** Set for a request that is recorded only if it fails. */
   dropped?: RequestDescription;
   /** Whether the error handler failed too. */
@@ -56,7 +56,7 @@ declare module 'fastify' {
     audit: RequestState | undefined;
   }
   interface FastifyContextConfig {
-    audit?: RouteAudit;
+    audit?: RouteAuditOptions;
   }
 }
 
@@ -110,7 +110,7 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
     const span = options.auditor.begin(toAuditRequest(options, request, description, floor));
     // Hold the response until it is recorded, so that a caller cannot see a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
-    return createRequestRecord({ span, backlog, telemetry: options.telemetry, mode, hold });
+    return createRequestRecorder({ span, backlog, telemetry: options.telemetry, mode, hold });
   };
   const beginOnce = async (request: FastifyRequest, reply: FastifyReply) => {
     const state = getAuditState(request);
@@ -214,7 +214,7 @@ function isDenied(reply: FastifyReply): boolean {
 /** Finishes the record before the response is sent or, for a streamed response, when the stream ends. */
 async function finishRecord(
   options: AuditPluginOptions,
-  record: RequestRecord,
+  record: RequestRecorder,
   request: FastifyRequest,
   reply: FastifyReply,
   payload: unknown,
@@ -244,13 +244,13 @@ async function finishRecord(
  * Finishes the record after a streamed or hijacked reply, for which no hook runs. If the client disconnects while the
  * handler is still running, the record is finished later.
  */
-function finishOnClose(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
+function finishOnClose(state: RequestState, record: RequestRecorder, reply: FastifyReply): void {
   reply.raw.once('close', () => {
     if (state.pending !== undefined || reply.sent) finishClosed(state, record, reply);
   });
 }
 
-function finishClosed(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
+function finishClosed(state: RequestState, record: RequestRecorder, reply: FastifyReply): void {
   const outcome = state.pending ?? { code: reply.raw.statusCode };
   const message = reply.raw.writableFinished ? {} : { message: 'the connection was closed early' };
   // Telemetry has already reported the missing record, and it is too late to withhold the response.
@@ -264,7 +264,7 @@ function isStream(payload: unknown): boolean {
 
 function getMaskedBodies(
   options: AuditPluginOptions,
-  { level }: RequestRecord,
+  { level }: RequestRecorder,
   request: FastifyRequest,
   reply: FastifyReply,
   response: unknown,

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { isIP } from 'node:net';
 import { type AuditStage, ColonnadeError, isAuditId, maskTokens } from '@colonnade/contracts';
 import type { FastifyRequest } from 'fastify';
-import type { RequestSpan } from '../event/auditor.ts';
+import type { HttpAuditSpan } from '../event/auditor.ts';
 import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditOutcome } from '../event/request.ts';
 import type { AuditTelemetry } from '../event/telemetry.ts';
@@ -58,8 +58,8 @@ export function getSourceIPs(request: FastifyRequest): string[] {
 }
 
 /** The records of one request, stored according to its audit mode. */
-export type RequestRecord = {
-  level: RequestSpan['level'];
+export type RequestRecorder = {
+  level: HttpAuditSpan['level'];
   /** @throws ColonnadeError `audit_unavailable`: the request must not be carried out */
   received(): Promise<void>;
   started(outcome: AuditOutcome): Promise<void>;
@@ -71,7 +71,7 @@ export type RequestRecord = {
 };
 
 type RecordOptions = {
-  span: RequestSpan;
+  span: HttpAuditSpan;
   backlog: AuditBacklog;
   telemetry: AuditTelemetry;
   mode: AuditMode;
@@ -79,7 +79,7 @@ type RecordOptions = {
   hold: boolean;
 };
 
-export function createRequestRecord(options: RecordOptions): RequestRecord {
+export function createRequestRecorder(options: RecordOptions): RequestRecorder {
   const { span, backlog, telemetry, mode, hold } = options;
   let refused = false;
   let finished = false;

@@ -1,7 +1,12 @@
 export { compilePolicy, compileRuleFinder, type PolicyEvaluator } from './evaluate.ts';
 export { lintPolicy } from './lint.ts';
 export { type LoadedPolicy, loadPolicy } from './load.ts';
-export { DEFAULT_POLICY, openPolicySource, type PolicySource, type PolicySourceOptions } from './source.ts';
+export {
+  DEFAULT_POLICY,
+  openReloadingPolicy,
+  type ReloadingPolicy,
+  type ReloadingPolicyOptions,
+} from './source.ts';
 export {
   type AuditAttributes,
   type AuditDecision,

@@ -14,7 +14,7 @@ import {
   type YAMLMap,
   type Document as YamlDocument,
 } from 'yaml';
-import { resolveScalar } from './scalar.ts';
+import { resolveYamlScalar } from './scalar.ts';
 
 /** An untyped parsed document. Maps keep all their entries in order, including duplicate keys. */
 export type DocumentNode =
@@ -304,7 +304,7 @@ function readScalar(state: ParseState, node: { value: unknown; type?: unknown; t
   if (tag === undefined ? node.type !== 'PLAIN' : !CORE_TAGS.includes(tag)) {
     return { kind: 'string', value: text };
   }
-  const scalar = resolveScalar(text);
+  const scalar = resolveYamlScalar(text);
   if (tag !== undefined) checkTag(state, node, tag, scalar.kind);
   if (scalar.kind === 'string') return { kind: 'string', value: text };
   if (scalar.kind === 'int') return { kind: 'number', text: scalar.value.toString() };

@@ -19,7 +19,7 @@ const INT64_MIN = -(2n ** 63n);
 const UINT64_MAX = 2n ** 64n - 1n;
 const TEXT: Scalar = { kind: 'string' };
 
-export function resolveScalar(text: string): Scalar {
+export function resolveYamlScalar(text: string): Scalar {
   if (NULL.test(text)) return { kind: 'null' };
   if (TRUE.test(text)) return { kind: 'bool', value: true };
   if (FALSE.test(text)) return { kind: 'bool', value: false };

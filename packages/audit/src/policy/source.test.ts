@@ -7,7 +7,7 @@ import { createMetrics } from '@colonnade/service-kit';
 import { createRecordingTelemetry } from '@colonnade/test-support/audit/app';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { openPolicySource, type PolicySource } from './source.ts';
+import { openReloadingPolicy, type ReloadingPolicy } from './source.ts';
 
 const buildPolicyYaml = (level: string) =>
   `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
@@ -22,14 +22,14 @@ const request = {
   name: '',
   path: '/',
 };
-const getLevel = (source: PolicySource) => source.evaluate(request).level;
+const getLevel = (source: ReloadingPolicy) => source.evaluate(request).level;
 
 async function createPolicyFixture(level = 'Request') {
   const dir = await tempDir('policy');
   const file = path.join(dir.path, 'policy.yaml');
   await writeFile(file, buildPolicyYaml(level));
   const { telemetry, calls } = createRecordingTelemetry();
-  const open = (pollMs = 10) => openPolicySource({ file, strict: false, telemetry, pollMs });
+  const open = (pollMs = 10) => openReloadingPolicy({ file, strict: false, telemetry, pollMs });
   return {
     file,
     open,
@@ -142,7 +142,7 @@ test('refuses to start if the policy is invalid or missing', async () => {
 
 test('without a file everything is recorded at Metadata', async () => {
   await using fixture = await createPolicyFixture();
-  await using source = openPolicySource({ file: undefined, strict: true, telemetry: fixture.telemetry });
+  await using source = openReloadingPolicy({ file: undefined, strict: true, telemetry: fixture.telemetry });
   assert.deepEqual(source.evaluate(request), { level: 'Metadata', omitStages: [], omitManagedFields: false });
 });
 
@@ -150,7 +150,7 @@ test('health reports a refused policy until a valid file is back, even the same 
   await using fixture = await createPolicyFixture();
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const flows = createMetrics('pillar-api');
-  await using _source = openPolicySource({
+  await using _source = openReloadingPolicy({
     file: fixture.file,
     strict: false,
     telemetry: fixture.telemetry,

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { Flows } from '@colonnade/service-kit/flow';
+import type { FlowHealthRegistry } from '@colonnade/service-kit/flow';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { watchFiles } from '@colonnade/service-kit/watch-files';
+import { monitorFileValidity } from '@colonnade/service-kit/watch-files';
 import { type AuditTelemetry, noopAuditTelemetry } from '../event/telemetry.ts';
 import { compilePolicy, type PolicyEvaluator } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
@@ -9,7 +9,7 @@ import { createPolicyError } from './read-document.ts';
 import type { AuditPolicy, PolicyRule } from './types.ts';
 
 /** The current policy. Disposing it stops watching for changes. */
-export type PolicySource = PolicyEvaluator &
+export type ReloadingPolicy = PolicyEvaluator &
   AsyncDisposable & {
     /**
      * Rereads the file, and keeps the current policy if the new one is invalid.
@@ -18,14 +18,14 @@ export type PolicySource = PolicyEvaluator &
     reload(): boolean;
   };
 
-export type PolicySourceOptions = {
+export type ReloadingPolicyOptions = {
   /** If undefined, DEFAULT_POLICY applies. */
   file: string | undefined;
   /** Treats warnings as errors. */
   strict: boolean;
   telemetry: Pick<AuditTelemetry, 'policyLoaded' | 'policyRefused'>;
   /** Tells `colonnade health` while the file is unusable. */
-  flows?: Flows;
+  flows?: FlowHealthRegistry;
   pollMs?: number;
 };
 
@@ -53,7 +53,7 @@ export const DEFAULT_POLICY: AuditPolicy = {
  * and so does a retargeted symlink, as in a mounted ConfigMap.
  * @throws ColonnadeError `misconfigured` if the initial policy cannot be loaded
  */
-export function openPolicySource(options: PolicySourceOptions): PolicySource {
+export function openReloadingPolicy(options: ReloadingPolicyOptions): ReloadingPolicy {
   const { file, strict, telemetry, flows, pollMs = 1000 } = options;
   if (file === undefined) return openDefaultSource();
   let loadedFingerprint = readFingerprint(file);
@@ -88,7 +88,9 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     run: poll,
     logFailure: (error) => telemetry.policyRefused({ error }),
   });
-  const fileWatcher = watchFiles(flows, [[file, () => load(read(file), strict, noopAuditTelemetry, file)]]);
+  const fileWatcher = monitorFileValidity(flows, [
+    [file, () => load(read(file), strict, noopAuditTelemetry, file)],
+  ]);
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);
   return {
@@ -102,7 +104,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
   };
 }
 
-function openDefaultSource(): PolicySource {
+function openDefaultSource(): ReloadingPolicy {
   const evaluator = compilePolicy(DEFAULT_POLICY);
   // SIGHUP means "reload", so it must not terminate a service that has no policy file.
   const onSignal = () => {};
@@ -116,7 +118,7 @@ function openDefaultSource(): PolicySource {
   };
 }
 
-function load(text: Buffer, strict: boolean, telemetry: PolicySourceOptions['telemetry'], file: string) {
+function load(text: Buffer, strict: boolean, telemetry: ReloadingPolicyOptions['telemetry'], file: string) {
   try {
     const { policy, warnings } = loadPolicy(text, { strict });
     telemetry.policyLoaded({ rules: policy.rules.length, warnings });

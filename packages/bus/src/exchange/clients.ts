@@ -4,11 +4,11 @@ import { CONNECTIONS_SUBJECT, getServiceSubjects, LOGIN_SUBJECT, OUTSIDE_ACCOUNT
 import { createJwtIssuer } from './keys.ts';
 
 /** One host of an outside service. */
-export type ExchangeClient = { service: string; enrolment: string };
+export type ExchangeClientIdentity = { service: string; enrolment: string };
 
 /** An event sent by a client. Answer it with either `accept` or `refuse`. */
-export type Publication = {
-  from: ExchangeClient;
+export type IncomingPublication = {
+  from: ExchangeClientIdentity;
   /** Keyed by lowercase header name. */
   headers: Record<string, string>;
   payload: Uint8Array;
@@ -24,7 +24,7 @@ export type AuthenticateClient = (
   user: string,
   password: string,
   address: string,
-) => Promise<ExchangeClient | undefined>;
+) => Promise<ExchangeClientIdentity | undefined>;
 
 type LoginRequest = {
   user_nkey: string;
@@ -73,7 +73,7 @@ export function serveLogins(
   });
 }
 
-function buildClaims({ service, enrolment }: ExchangeClient) {
+function buildClaims({ service, enrolment }: ExchangeClientIdentity) {
   return {
     aud: OUTSIDE_ACCOUNT,
     name: `${service}/${enrolment}`,
@@ -90,7 +90,7 @@ function buildClaims({ service, enrolment }: ExchangeClient) {
   };
 }
 
-function parseClientName(name: string): ExchangeClient {
+function parseClientName(name: string): ExchangeClientIdentity {
   const [service = '', enrolment = ''] = name.split('/');
   return { service, enrolment };
 }
@@ -101,7 +101,7 @@ function parseClientName(name: string): ExchangeClient {
  */
 export function servePublications(
   connection: NatsConnection,
-  onPublication: (publication: Publication) => void,
+  onPublication: (publication: IncomingPublication) => void,
 ): Subscription {
   const createResponder = (reply: string | undefined) => (body: object) => {
     if (reply && !connection.isClosed()) connection.publish(reply, JSON.stringify(body));
@@ -131,7 +131,7 @@ export function servePublications(
  * Reads the sender from a header that the server sets. The subject alone proves nothing, because a client can direct
  * replies to it.
  */
-function findSender({ headers, subject }: Msg): ExchangeClient | undefined {
+function findSender({ headers, subject }: Msg): ExchangeClientIdentity | undefined {
   try {
     const { acc, user } = JSON.parse(headers?.last('Nats-Request-Info') ?? '');
     const sender = parseClientName(user);
@@ -147,9 +147,9 @@ function findSender({ headers, subject }: Msg): ExchangeClient | undefined {
  * Disconnects revoked clients from every server of the exchange.
  * @throws the NATS client's error
  */
-export async function disconnectClients(
+export async function disconnectRevokedClients(
   system: NatsConnection,
-  isRevoked: (client: ExchangeClient) => Promise<boolean>,
+  isRevoked: (client: ExchangeClientIdentity) => Promise<boolean>,
 ): Promise<void> {
   const request = JSON.stringify({ auth: true, limit: 65_536 });
   for await (const reply of await system.requestMany(CONNECTIONS_SUBJECT, request, {

@@ -4,8 +4,8 @@ import { createJwtIssuer, deriveExchangeUserKey, type InternalAccount } from './
  * The account shared by all outside services. It has no streams, so they cannot reach one by choosing a reply subject.
  */
 export const OUTSIDE_ACCOUNT = 'OUTSIDE';
-export const INBOX_PREFIX = 'INBOX_';
-export const EXCHANGE_PAYLOAD_BYTES = 1024 * 1024;
+export const INBOX_STREAM_PREFIX = 'INBOX_';
+export const EXCHANGE_MAX_PAYLOAD_BYTES = 1024 * 1024;
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
 export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE_ACCOUNT}.CONNZ`;
 
@@ -21,7 +21,7 @@ const ACK_MAPPING =
 
 /** The subjects that a service may publish to. Pass `*` to match all services. */
 export function getServiceSubjects(service: string) {
-  const consumer = service === '*' ? '*.*' : `${INBOX_PREFIX}${service}.${service}`;
+  const consumer = service === '*' ? '*.*' : `${INBOX_STREAM_PREFIX}${service}.${service}`;
   return {
     publish: `colonnade.publish.v1.${service}`,
     next: `$JS.API.CONSUMER.MSG.NEXT.${consumer}`,
@@ -38,7 +38,7 @@ export function getServiceSubjects(service: string) {
 export function renderExchangeAccounts(key: string): string {
   const { publish, next, info, mappedInfo, ack } = getServiceSubjects('*');
   const getPublicKey = (account: InternalAccount) => deriveExchangeUserKey(key, account).getPublicKey();
-  return `max_payload: ${EXCHANGE_PAYLOAD_BYTES}
+  return `max_payload: ${EXCHANGE_MAX_PAYLOAD_BYTES}
 max_control_line: 16384
 accounts {
   EXCHANGE {

@@ -4,29 +4,29 @@ import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { confirmSubscriptions } from '../confirm-subscriptions.ts';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachableReplicas } from '../replicas.ts';
-import { checkServer } from '../requirements/check.ts';
+import { logServerWarnings } from '../requirements/check.ts';
 import { type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-healthy.ts';
 import {
   type AuthenticateClient,
-  disconnectClients,
-  type ExchangeClient,
-  type Publication,
+  disconnectRevokedClients,
+  type ExchangeClientIdentity,
+  type IncomingPublication,
   serveLogins,
   servePublications,
 } from './clients.ts';
-import { EXCHANGE_PAYLOAD_BYTES, INBOX_PREFIX } from './config.ts';
+import { EXCHANGE_MAX_PAYLOAD_BYTES, INBOX_STREAM_PREFIX } from './config.ts';
 import {
   buildInboxContext,
   createInboxReader,
   createInboxWriter,
+  createOrUpdateInbox,
   deleteInbox,
   getInboxEventSubject,
   type InboxSettings,
-  isOwnInbox,
-  prepareInbox,
+  isColonnadeInbox,
 } from './inbox.ts';
 import { watchInboxes } from './inbox-advisories.ts';
-import { createInboxDeadLetters } from './inbox-dead-letters.ts';
+import { createInboxDeadLetterQueue } from './inbox-dead-letters.ts';
 import { deriveExchangeUserKey, type InternalAccount } from './keys.ts';
 import { forwardDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
@@ -36,13 +36,13 @@ type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'log
     key: string;
     authenticate: AuthenticateClient;
     /** Undefined leaves all publications to the other instances. */
-    onPublication: ((publication: Publication) => void) | undefined;
+    onPublication: ((publication: IncomingPublication) => void) | undefined;
     fitness: FitnessStatus | undefined;
   };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
-export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
-export type Inbox = ReturnType<Exchange['getInbox']>;
+export type ConnectedExchange = Awaited<ReturnType<typeof connectExchange>>;
+export type Inbox = ReturnType<ConnectedExchange['getInbox']>;
 
 const TIMEOUT_MS = 5000;
 const DRAIN_MS = 1000;
@@ -67,7 +67,7 @@ export async function connectExchange(options: ExchangeOptions) {
   const connection = await open('EXCHANGE');
   const watch = watchConnection(connection, options);
   stack.defer(watch.expectClose);
-  await checkServer(connection, options.logger, EXCHANGE_PAYLOAD_BYTES);
+  await logServerWarnings(connection, options.logger, EXCHANGE_MAX_PAYLOAD_BYTES);
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: TIMEOUT_MS });
@@ -106,9 +106,9 @@ export async function connectExchange(options: ExchangeOptions) {
       return {
         ...createInboxWriter(context),
         ...createInboxReader(context),
-        ...createInboxDeadLetters(context, options),
+        ...createInboxDeadLetterQueue(context, options),
         watch: watchInbox.bind(undefined, service),
-        prepare: (subscription: string) => prepareInbox(context, subscription, options),
+        prepare: (subscription: string) => createOrUpdateInbox(context, subscription, options),
         delete: () => deleteInbox(context),
       };
     },
@@ -116,17 +116,17 @@ export async function connectExchange(options: ExchangeOptions) {
     async listInboxes(): Promise<string[]> {
       const streams = await Array.fromAsync(manager.streams.names(getInboxEventSubject('*')));
       return streams
-        .filter((name) => name.startsWith(INBOX_PREFIX))
-        .map((name) => name.slice(INBOX_PREFIX.length));
+        .filter((name) => name.startsWith(INBOX_STREAM_PREFIX))
+        .map((name) => name.slice(INBOX_STREAM_PREFIX.length));
     },
     /** For each inbox, lists the servers that are missing a copy. Skips new inboxes, which may still be replicating. */
     async listReplicaStatus(): Promise<{ behind: string[] }[]> {
-      const inboxes = (await Array.fromAsync(manager.streams.list())).filter(isOwnInbox);
+      const inboxes = (await Array.fromAsync(manager.streams.list())).filter(isColonnadeInbox);
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;
       return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachableReplicas(inbox) }));
     },
-    disconnect: (isRevoked: (client: ExchangeClient) => Promise<boolean>) =>
-      disconnectClients(system, isRevoked),
+    disconnect: (isRevoked: (client: ExchangeClientIdentity) => Promise<boolean>) =>
+      disconnectRevokedClients(system, isRevoked),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

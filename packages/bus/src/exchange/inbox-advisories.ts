@@ -1,5 +1,5 @@
 import type { NatsConnection } from '@nats-io/transport-node';
-import { INBOX_PREFIX } from './config.ts';
+import { INBOX_STREAM_PREFIX } from './config.ts';
 
 /**
  * `exhausted` means that an event has run out of attempts. After `reset`, the inbox may have been replaced or may have
@@ -38,7 +38,7 @@ export function watchInboxes(
         for (const { onAdvisory } of listeners) onAdvisory('reset');
   })();
   return (service, onAdvisory) => {
-    const listener = { stream: `${INBOX_PREFIX}${service}`, onAdvisory };
+    const listener = { stream: `${INBOX_STREAM_PREFIX}${service}`, onAdvisory };
     listeners.add(listener);
     return { [Symbol.dispose]: () => void listeners.delete(listener) };
   };

@@ -8,7 +8,7 @@ const REASON_HEADER = 'Colonnade-Reason';
 const ATTEMPTS_HEADER = 'Colonnade-Attempts';
 
 /** The dead letters of an inbox. Each step stores before it deletes, so a crash can repeat an event but not lose it. */
-export function createInboxDeadLetters(
+export function createInboxDeadLetterQueue(
   { connection, manager, client, stream, service, subjects }: InboxContext,
   { attemptsS }: InboxSettings,
 ) {

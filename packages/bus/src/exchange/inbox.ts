@@ -7,7 +7,7 @@ import { undefinedIfNotFound } from '../not-found.ts';
 import { describeForeignStream } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
-import { getServiceSubjects, INBOX_PREFIX } from './config.ts';
+import { getServiceSubjects, INBOX_STREAM_PREFIX } from './config.ts';
 import { type OutgoingEvent, publishEvents } from './publish-events.ts';
 
 export type InboxSettings = {
@@ -30,7 +30,7 @@ export const getInboxEventSubject = (service: string): string => `colonnade.inbo
 
 /** An inbox is a single stream that holds the events, the dead letters, the fill position and the webhook's state. */
 export function buildInboxContext(connection: NatsConnection, manager: JetStreamManager, service: string) {
-  const stream = `${INBOX_PREFIX}${service}`;
+  const stream = `${INBOX_STREAM_PREFIX}${service}`;
   const subjects = {
     event: getInboxEventSubject(service),
     dead: `colonnade.inbox.v1.${service}.dead`,
@@ -43,16 +43,17 @@ export function buildInboxContext(connection: NatsConnection, manager: JetStream
 }
 
 /** Whether Colonnade created a stream on the exchange. The inboxes of every release have had this subject. */
-export function isOwnInbox({ config: { name, subjects = [] } }: StreamInfo): boolean {
+export function isColonnadeInbox({ config: { name, subjects = [] } }: StreamInfo): boolean {
   return (
-    name.startsWith(INBOX_PREFIX) && subjects.includes(getInboxEventSubject(name.slice(INBOX_PREFIX.length)))
+    name.startsWith(INBOX_STREAM_PREFIX) &&
+    subjects.includes(getInboxEventSubject(name.slice(INBOX_STREAM_PREFIX.length)))
   );
 }
 
 /** @throws ColonnadeError `conflict` if another application's stream has the inbox's name */
 async function findInbox(manager: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
   const info = await manager.streams.info(stream).catch(undefinedIfNotFound);
-  if (info === undefined || isOwnInbox(info)) return info;
+  if (info === undefined || isColonnadeInbox(info)) return info;
   throw new ColonnadeError('conflict', `on the exchange, ${describeForeignStream(info.config)}`);
 }
 
@@ -61,7 +62,7 @@ export async function deleteInbox({ manager, stream }: InboxContext): Promise<vo
 }
 
 /** Creates an inbox or updates its settings. An inbox left by an earlier subscription is deleted first. */
-export async function prepareInbox(
+export async function createOrUpdateInbox(
   { connection, manager, service, stream, subjects }: InboxContext,
   subscription: string,
   { replicas, attemptsS }: InboxSettings,

@@ -1,11 +1,11 @@
 import {
   computeExpiryThreshold,
-  type ExpiryStages,
+  type ExpiryAlertTimes,
   formatQuantity,
   HEALTH_CHECKS,
   type HealthFinding,
   pluralize,
-  REPLACE_CA_PAGE,
+  REPLACE_CA_DOCS_LINK,
   type Vitals,
 } from '@colonnade/contracts';
 import type { LastBackup } from '../deploy-notes.ts';
@@ -33,7 +33,7 @@ export function checkExpiry(
     detail = EXPIRY_ADVICE[check],
     warnAtMs = endsAtMs - HEALTH_CHECKS[check].limits.leftMs,
     urgentAtMs = endsAtMs,
-  }: Partial<ExpiryStages> & { detail?: string } = {},
+  }: Partial<ExpiryAlertTimes> & { detail?: string } = {},
 ): HealthFinding {
   if (Date.now() < warnAtMs) return { check, about, endsAtMs };
   const days = Math.ceil((endsAtMs - Date.now()) / DAY_MS);
@@ -87,7 +87,7 @@ export function checkOwnCertificates(reports: readonly Pick<Vitals, 'certificate
 
 /** Replacing this CA involves every master, so a warning comes long before the problem. */
 function checkDeployCaExpiry(name: string, endsAtMs: number): HealthFinding {
-  const detail = `${REPLACE_CA_ADVICE} See ${REPLACE_CA_PAGE}.`;
+  const detail = `${REPLACE_CA_ADVICE} See ${REPLACE_CA_DOCS_LINK}.`;
   const finding = checkOwnCertificateExpiry(`of ${name}`, endsAtMs, { detail });
   if (finding.problem || endsAtMs - Date.now() > HEALTH_CHECKS.own_certificate.limits.noticeMs)
     return finding;

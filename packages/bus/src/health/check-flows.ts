@@ -3,7 +3,7 @@ import {
   demoteToWarning,
   FLOWS,
   type FlowDefinition,
-  type FlowRule,
+  type FlowProblemKind,
   type FlowState,
   formatQuantity,
   HEALTH_CHECKS,
@@ -12,13 +12,13 @@ import {
   type Vitals,
 } from '@colonnade/contracts';
 import type { ConsumerLag, StreamStatus } from '../inspect.ts';
-import { getReaderPart } from './check-streams.ts';
+import { getInstallationPartForReader } from './check-streams.ts';
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
 type ObservedFlow = FlowState & { service?: string; host?: string };
 
 /** Dates a reader's oldest unhandled message. */
-export type ReaderBacklog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
+export type ReaderBacklogAge = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
 
 const DEFINITIONS: Readonly<Record<string, FlowDefinition>> = FLOWS;
 const MAX_LISTED_NAMES = 5;
@@ -26,7 +26,7 @@ const MAX_LISTED_NAMES = 5;
 /** Checks the flows that the processes report, and the backlogs of the streams' readers. */
 export function checkFlows(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'flows'>[],
-  backlogs: readonly ReaderBacklog[] = [],
+  backlogs: readonly ReaderBacklogAge[] = [],
 ): HealthFinding[] {
   const reportedFlows = vitals.flatMap(({ service, host, flows = [] }) =>
     flows.map((flow): ObservedFlow => ({ ...flow, service, host })),
@@ -102,7 +102,7 @@ function checkDropping(about: string, group: readonly ObservedFlow[]): HealthFin
 
 /** @param outcome completes the title */
 function buildFindings(
-  rule: FlowRule,
+  rule: FlowProblemKind,
   about: string,
   flows: readonly ObservedFlow[],
   outcome: string,
@@ -126,8 +126,8 @@ function buildFindings(
 }
 
 function findResponsiblePart({ name, about, service }: ObservedFlow): PartName | undefined {
-  if (name === 'reader') return getReaderPart(about);
-  if (name === 'audit_backend') return getReaderPart(`${AUDIT_STREAM}/${about}`);
+  if (name === 'reader') return getInstallationPartForReader(about);
+  if (name === 'audit_backend') return getInstallationPartForReader(`${AUDIT_STREAM}/${about}`);
   const { part, label } = getFlowDefinition(name);
   return part ?? (label.includes('@') ? undefined : (service as PartName));
 }
@@ -168,7 +168,7 @@ type StreamTimes = Pick<
 export function computeBacklogAges(
   streams: readonly StreamTimes[],
   readers: readonly ConsumerLag[],
-): ReaderBacklog[] {
+): ReaderBacklogAge[] {
   return readers.flatMap(
     ({ stream: streamName, name, pending, unacknowledged, handledSeq, readers: pulls }) => {
       const stream = streams.find((candidate) => candidate.name === streamName);

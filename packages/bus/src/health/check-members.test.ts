@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkMembers, listMembers } from './check-members.ts';
+import { checkFailingDatabaseMembers, listDatabaseMembers } from './check-members.ts';
 
 const buildView = (roles: readonly (string | undefined)[], ...down: number[]) => ({
   host: 'a',
@@ -12,7 +12,8 @@ const buildView = (roles: readonly (string | undefined)[], ...down: number[]) =>
   })),
 });
 
-const getUrgency = (...views: ReturnType<typeof buildView>[]) => checkMembers(views)[0]?.problem?.urgency;
+const getUrgency = (...views: ReturnType<typeof buildView>[]) =>
+  checkFailingDatabaseMembers(views)[0]?.problem?.urgency;
 
 test('an arbiter does not count as working, even if an earlier release reports it too', () => {
   const roles = [undefined, undefined, 'arbiter'];
@@ -21,7 +22,7 @@ test('an arbiter does not count as working, even if an earlier release reports i
   const earlier = buildView([undefined, undefined, undefined], 1);
   assert.equal(getUrgency(earlier, buildView(roles, 1)), 'now');
   assert.deepEqual(
-    listMembers([buildView(roles, 1)]),
+    listDatabaseMembers([buildView(roles, 1)]),
     earlier.members,
     'released clients accept no new field',
   );

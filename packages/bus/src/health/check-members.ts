@@ -34,7 +34,7 @@ function collectViews(vitals: readonly Observer[]): MemberViews[] {
 const isWorking = ({ working, failing }: MemberViews): boolean => working.length > failing.length;
 
 /** Lists each member once, with its fault unless it works for most hosts. */
-export function listMembers(vitals: readonly Observer[]): ClusterMember[] {
+export function listDatabaseMembers(vitals: readonly Observer[]): ClusterMember[] {
   return collectViews(vitals).map((member) => ({
     kind: member.kind,
     address: member.address,
@@ -46,7 +46,7 @@ export function listMembers(vitals: readonly Observer[]): ClusterMember[] {
  * Reports each member of MongoDB, Redis or Sentinel that does not work for some host. A lone server has the `service`
  * check.
  */
-export function checkMembers(vitals: readonly Observer[]): HealthFinding[] {
+export function checkFailingDatabaseMembers(vitals: readonly Observer[]): HealthFinding[] {
   const members = collectViews(vitals);
   return members.flatMap((member): HealthFinding[] => {
     const { kind, address, fault } = member;

@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  addUnknownFindings,
+  addMissingEvidenceFindings,
   buildUnresponsiveFinding,
   type HealthFinding,
   listHealthProblems,
   type Vitals,
 } from '@colonnade/contracts';
-import { checkMembers, listMembers } from './check-members.ts';
-import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './check-processes.ts';
+import { checkFailingDatabaseMembers, listDatabaseMembers } from './check-members.ts';
+import {
+  checkHostClockSkew,
+  checkMinimumInstances,
+  checkMissingVitals,
+  checkReadiness,
+} from './check-processes.ts';
 
 const formatProblems = (findings: readonly HealthFinding<string>[]) =>
   listHealthProblems(findings).map((problem) => `${problem.urgency}: ${problem.title}`);
@@ -20,7 +25,7 @@ const buildProcesses = (service: string, pinged: number, reported: number) => ({
 test('the majority decides which clock is wrong, and a slow survey is not a difference', () => {
   const checkOffsets = (offsets: Record<string, number>, windowMs = 1000) =>
     formatProblems(
-      checkClocks(
+      checkHostClockSkew(
         Object.entries(offsets).map(([host, ms]) => ({ host, clock_ms: 1e12 + ms })),
         windowMs,
       ),
@@ -41,7 +46,7 @@ test('of two hosts, only the one whose clock is far from ours is wrong, even in 
     { host: 'b', clock_ms: Date.now() + 3_600_000 },
   ];
   assert.deepEqual(
-    checkClocks(clocks, 1000).map(({ about }) => about),
+    checkHostClockSkew(clocks, 1000).map(({ about }) => about),
     ['b'],
   );
 });
@@ -72,7 +77,7 @@ test("a standby's report does not stand in for the leader's", () => {
 
 test('missing evidence gets its own problem only if no other problem explains it', () => {
   const outage = buildUnresponsiveFinding('The store', 'The store is unreachable', '', ['store']);
-  assert.deepEqual(formatProblems(addUnknownFindings([outage], ['store', 'hook-runner'])), [
+  assert.deepEqual(formatProblems(addMissingEvidenceFindings([outage], ['store', 'hook-runner'])), [
     'now: The store is unreachable',
     'soon: Unknown: health cannot read hook-runner',
   ]);
@@ -112,17 +117,17 @@ test('a member that only one host cannot reach points to the network, and a lost
     })),
   });
   const [partitionProblem, ...others] = listHealthProblems(
-    checkMembers([buildView('a', 'b'), buildView('c')]),
+    checkFailingDatabaseMembers([buildView('a', 'b'), buildView('c')]),
   );
   assert.deepEqual([partitionProblem?.urgency, others], ['soon', []]);
   assert.match(partitionProblem?.detail ?? '', /works from c but not from a/u);
   const brokenPath = [buildView('a', 'c'), buildView('b'), buildView('c', 'a')];
-  assert.deepEqual(formatProblems(checkMembers(brokenPath)), [
+  assert.deepEqual(formatProblems(checkFailingDatabaseMembers(brokenPath)), [
     'soon: The MongoDB member a does not answer',
     'soon: The MongoDB member c does not answer',
   ]);
-  assert.deepEqual(listMembers(brokenPath), buildView('b').members);
-  assert.deepEqual(formatProblems(checkMembers([buildView('a', 'b', 'c')])), [
+  assert.deepEqual(listDatabaseMembers(brokenPath), buildView('b').members);
+  assert.deepEqual(formatProblems(checkFailingDatabaseMembers([buildView('a', 'b', 'c')])), [
     'now: The MongoDB member b does not answer',
     'now: The MongoDB member c does not answer',
   ]);
@@ -131,7 +136,7 @@ test('a member that only one host cannot reach points to the network, and a lost
 test('Redis needs no majority, so dead or stale replicas are urgent only if no server works', () => {
   const getUrgency = (...failures: (string | null)[]) => {
     const members = failures.map((fault, index) => ({ kind: 'Redis', address: `r${index}`, fault }));
-    return checkMembers([{ host: 'a', members }])[0]?.problem?.urgency;
+    return checkFailingDatabaseMembers([{ host: 'a', members }])[0]?.problem?.urgency;
   };
   const dead = 'does not answer';
   assert.deepEqual([getUrgency(null, dead), getUrgency(null, null, dead, dead, dead)], ['soon', 'soon']);

@@ -1,5 +1,5 @@
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   formatQuantity,
   HEALTH_CHECKS,
   type HealthFinding,
@@ -54,7 +54,7 @@ export function checkMissingVitals({ services, vitals }: Processes): HealthFindi
     const { pinged, reported } = countProcesses({ services, vitals: active }, service);
     if (reported >= pinged) return [];
     const detail = `${formatQuantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
-    return buildUnknownFinding(`the report of ${service}`, detail, ['vitals']);
+    return buildMissingEvidenceFinding(`the report of ${service}`, detail, ['vitals']);
   });
 }
 
@@ -88,7 +88,7 @@ export function checkReadiness(
  * Reports each host whose clock disagrees with the median. In a tie, the clock closer to ours counts as right.
  * @param windowMs the span within which all the clocks were read, which does not count as a difference
  */
-export function checkClocks(
+export function checkHostClockSkew(
   vitals: readonly Pick<Vitals, 'host' | 'clock_ms'>[],
   windowMs: number,
 ): HealthFinding[] {

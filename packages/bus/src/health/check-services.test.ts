@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkLeaders, checkServices } from './check-services.ts';
+import { checkMultipleHookRunnerLeaders, checkUnresponsiveServices } from './check-services.ts';
 
 const placeOnHost = (host: string, ...services: string[]) => services.map((service) => ({ service, host }));
 const HOST_A = placeOnHost('a', 'audit-sink', 'pillar-api', 'hook-runner');
@@ -9,11 +9,14 @@ const HOST_C = placeOnHost('c', 'pillar-merger', 'pillar-merger');
 const PLACEMENT = [...HOST_A, ...HOST_B, ...HOST_C];
 
 function runServiceChecks(
-  running: Parameters<typeof checkServices>[1],
+  running: Parameters<typeof checkUnresponsiveServices>[1],
   silent: string[] = [],
   pinged: string[] = [],
 ): string {
-  return [...checkServices(silent, running, PLACEMENT, pinged), ...checkLeaders(running)]
+  return [
+    ...checkUnresponsiveServices(silent, running, PLACEMENT, pinged),
+    ...checkMultipleHookRunnerLeaders(running),
+  ]
     .map(({ problem }) => `${problem?.urgency}: ${problem?.title}. ${problem?.detail}`)
     .join('\n');
 }
@@ -70,6 +73,6 @@ test('a standby is not a second leader, and is mentioned while there is no leade
 });
 
 test('the advice for a silent service covers a frozen process', () => {
-  for (const { problem } of checkServices(['pillar-merger', 'crypto-kms'], [], [], []))
+  for (const { problem } of checkUnresponsiveServices(['pillar-merger', 'crypto-kms'], [], [], []))
     assert.match(String(problem?.detail), /If it has stopped, start it\..*frozen/u);
 });

@@ -6,7 +6,7 @@ import {
   pluralize,
   type Vitals,
 } from '@colonnade/contracts';
-import type { Placement } from '../deploy-notes.ts';
+import type { ProcessPlacement } from '../deploy-notes.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
@@ -32,10 +32,10 @@ const OUTAGE_EFFECTS: Readonly<Record<string, string>> = {
  * @param placement the processes installed by `colonnade deploy`, if it was used
  * @param pinged the service of each process that answered a ping, which is faster than reading its vitals
  */
-export function checkServices(
+export function checkUnresponsiveServices(
   silent: readonly string[],
   running: readonly Process[],
-  placement: Placement,
+  placement: ProcessPlacement,
   pinged: readonly string[],
 ): HealthFinding[] {
   const hosts = Map.groupBy(findMissing(running, placement, pinged), ({ host }) => host);
@@ -66,7 +66,7 @@ export function checkServices(
 /** Lists the hosts on which every process is missing. */
 export function findLostHosts(
   running: readonly Process[],
-  placement: Placement,
+  placement: ProcessPlacement,
   pinged: readonly string[],
 ): string[] {
   const missing = findMissing(running, placement, pinged);
@@ -78,9 +78,9 @@ export function findLostHosts(
 
 function findMissing(
   running: readonly Process[],
-  placement: Placement,
+  placement: ProcessPlacement,
   pinged: readonly string[],
-): Placement {
+): ProcessPlacement {
   const hosts = new Set(placement.map(({ host }) => host));
   // If no running process is on a listed host, the placement was restored from another installation's backup.
   if (!running.some(({ host }) => hosts.has(host))) return [];
@@ -108,8 +108,8 @@ function hasLateVitals(service: string, running: readonly Process[], pinged: rea
 
 function checkHost(
   host: string,
-  missing: Placement,
-  evidence: { silent: readonly string[]; placement: Placement; isGone: boolean },
+  missing: ProcessPlacement,
+  evidence: { silent: readonly string[]; placement: ProcessPlacement; isGone: boolean },
 ): HealthFinding[] {
   const { silent, placement, isGone } = evidence;
   const services = [...new Set(missing.map(({ service }) => service))];
@@ -150,7 +150,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
  * Reports more than one leading hook-runner. An older one counts as a leader, because it reports no role and answers
  * only while it leads.
  */
-export function checkLeaders(running: readonly Process[]): HealthFinding[] {
+export function checkMultipleHookRunnerLeaders(running: readonly Process[]): HealthFinding[] {
   const leaders = running.filter(
     (instance) => instance.service === 'hook-runner' && instance.hook_runner?.role !== 'standby',
   );

@@ -2,14 +2,14 @@ import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
   CONSUMERS,
-  describeUsage,
   EVENTS_STREAM,
+  formatPercentFull,
   formatQuantity,
   getStreamCapacityAdvice,
   HEALTH_CHECKS,
   type HealthFinding,
   KMS_STATE_STREAM,
-  KMS_USED_STREAM,
+  KMS_USED_GRANTS_STREAM,
   LIMITS,
   type PartName,
   POSSIBLE_CONSUMERS,
@@ -21,7 +21,7 @@ import {
   type Vitals,
 } from '@colonnade/contracts';
 import { findStalledStreams } from '../ack-tracker.ts';
-import type { Placement } from '../deploy-notes.ts';
+import type { ProcessPlacement } from '../deploy-notes.ts';
 import type { ConsumerLag, StreamStatus } from '../inspect.ts';
 
 /** Above this fraction, the next message may not fit. */
@@ -44,7 +44,7 @@ const FULL_STREAM_ADVICE: Readonly<Record<string, string>> = {
     'When it is full, new tasks get no identity. End abandoned tasks with "colonnade task state ID cancelled", which frees their space an hour later, and create new ones with --expires-in.',
   [KMS_STATE_STREAM]:
     'When it is full, crypto-kms cannot change its keys. Destroy key versions that no value uses.',
-  [KMS_USED_STREAM]:
+  [KMS_USED_GRANTS_STREAM]:
     'When it is full, crypto-kms refuses changes to keys and tokens. It drains on its own, so slow down the program that is making so many changes.',
   [SHARED_FILES_STREAM]:
     'When it is full, minions cannot share files. Raise SHARED_FILES_MAX_MIB for "node lib/provision.cjs streams", or streams.shared_files_mib in colonnade.yaml.',
@@ -69,7 +69,7 @@ export function checkStreamUsage(
     const usedBytes = isServiceEvents ? backlog?.bytes : bytes;
     if (usedBytes === undefined) return [];
     const used = usedBytes / maxBytes;
-    const title = `The stream ${name} is ${describeUsage(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
+    const title = `The stream ${name} is ${formatPercentFull(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
     const isFull = isServiceEvents
       ? used + LIMITS.serviceEventBytes / maxBytes >= MAX_SERVICE_SHARE
       : used >= FULL_SHARE;
@@ -93,7 +93,7 @@ function describeTimeLeft({ bytes, maxBytes, firstAtMs }: StreamUsage): string {
 }
 
 /** Reports the required streams and readers that are missing from NATS. */
-export function checkProvisioned(
+export function checkStreamsProvisioned(
   streams: readonly StreamStatus[],
   readers: readonly ConsumerLag[],
 ): HealthFinding[] {
@@ -133,7 +133,7 @@ export function checkStalledStreams(
  * @param kind for example, `NATS server`
  * @param lostHosts the hosts that are down. `colonnade deploy` names each server after its host
  */
-export function checkReplicas(
+export function checkUnreachableReplicas(
   kind: string,
   streams: readonly Pick<StreamStatus, 'behind'>[],
   lostHosts: readonly string[] = [],
@@ -159,10 +159,10 @@ export function checkReplicas(
  * Reports readers that are absent.
  * @param silent the services that are already reported as down
  */
-export function checkReaders(
+export function checkAbsentReaders(
   readers: readonly ConsumerLag[],
   silent: readonly string[],
-  placement: Placement = [],
+  placement: ProcessPlacement = [],
   lostHosts: readonly string[] = [],
 ): HealthFinding[] {
   const [first, second] = placement.filter(({ service }) => service === 'audit-sink');
@@ -188,13 +188,18 @@ export function checkReaders(
       description.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
     const about = formatReaderName(reader);
     return [
-      { check: 'reader', part: getReaderPart(about), about, problem: { urgency: 'soon', ...description } },
+      {
+        check: 'reader',
+        part: getInstallationPartForReader(about),
+        about,
+        problem: { urgency: 'soon', ...description },
+      },
     ];
   });
 }
 
 /** @param reader as `STREAM/NAME` */
-export function getReaderPart(reader: string): PartName {
+export function getInstallationPartForReader(reader: string): PartName {
   if (!reader.startsWith(`${AUDIT_STREAM}/`)) return 'hook-runner';
   return reader === `${AUDIT_STREAM}/webhook` ? 'audit-webhook' : 'audit-log';
 }

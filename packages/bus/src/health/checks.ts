@@ -1,22 +1,27 @@
 // The checks that need only NATS. `status` runs them too, when pillar-api gives no report.
 import type { EvidenceSource } from '@colonnade/contracts';
-import type { BusSurvey } from '../inspect.ts';
-import { checkFlows, type ReaderBacklog } from './check-flows.ts';
+import type { BusSnapshot } from '../inspect.ts';
+import { checkFlows, type ReaderBacklogAge } from './check-flows.ts';
 import { checkLostFiles } from './check-lost-files.ts';
-import { checkMembers } from './check-members.ts';
-import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './check-processes.ts';
-import { checkLeaders, checkServices } from './check-services.ts';
-import { checkProvisioned, checkReplicas, checkStalledStreams } from './check-streams.ts';
+import { checkFailingDatabaseMembers } from './check-members.ts';
+import {
+  checkHostClockSkew,
+  checkMinimumInstances,
+  checkMissingVitals,
+  checkReadiness,
+} from './check-processes.ts';
+import { checkMultipleHookRunnerLeaders, checkUnresponsiveServices } from './check-services.ts';
+import { checkStalledStreams, checkStreamsProvisioned, checkUnreachableReplicas } from './check-streams.ts';
 import type { RunnableHealthCheck } from './run-checks.ts';
 
 export { type RunnableHealthCheck, runHealthChecks } from './run-checks.ts';
-export type { BusSurvey };
+export type { BusSnapshot };
 
-type BusEvidence = BusSurvey & {
+type BusEvidence = BusSnapshot & {
   missing: readonly EvidenceSource[];
   pinged: readonly string[];
   silent: readonly string[];
-  backlogs: readonly ReaderBacklog[];
+  backlogs: readonly ReaderBacklogAge[];
   lostHosts?: readonly string[];
 };
 
@@ -26,22 +31,22 @@ export const PROCESS_CHECKS: readonly RunnableHealthCheck<BusEvidence>[] = [
   {
     name: 'service',
     run: (evidence) =>
-      checkServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
+      checkUnresponsiveServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
   },
-  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => checkLeaders(vitals) },
+  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => checkMultipleHookRunnerLeaders(vitals) },
   { name: 'instances', run: (evidence) => checkMinimumInstances(evidence, evidence.notes.minimums) },
   { name: 'unknown', run: checkMissingVitals },
   { name: 'ready', run: ({ vitals }) => checkReadiness(vitals) },
-  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => checkClocks(vitals, vitalsWindowMs) },
+  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => checkHostClockSkew(vitals, vitalsWindowMs) },
   {
     name: 'member',
     part: 'store',
-    run: (evidence) => checkMembers(listServiceVitals(evidence, 'pillar-api')),
+    run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-api')),
   },
   {
     name: 'member',
     part: 'redis',
-    run: (evidence) => checkMembers(listServiceVitals(evidence, 'pillar-merger')),
+    run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-merger')),
   },
 ];
 
@@ -50,7 +55,7 @@ export const STREAM_CHECKS = {
     name: 'provisioned',
     part: 'nats',
     needs: ['streams'],
-    run: ({ streams, consumers }) => checkProvisioned(streams, consumers),
+    run: ({ streams, consumers }) => checkStreamsProvisioned(streams, consumers),
   },
   storing: {
     name: 'storing',
@@ -61,7 +66,7 @@ export const STREAM_CHECKS = {
   copies: {
     name: 'copies',
     part: 'nats',
-    run: (evidence) => checkReplicas('NATS server', evidence.streams, evidence.lostHosts),
+    run: (evidence) => checkUnreachableReplicas('NATS server', evidence.streams, evidence.lostHosts),
   },
 } satisfies Record<string, RunnableHealthCheck<BusEvidence>>;
 

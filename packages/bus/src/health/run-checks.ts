@@ -1,5 +1,5 @@
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   type EvidenceSource,
   type HealthCheckName,
   type HealthFinding,
@@ -33,7 +33,7 @@ export async function runHealthChecks<TEvidence extends { missing: readonly Evid
       log?.(error);
       const detail = `The check "${name}" failed: ${toColonnadeError(error).message}.`;
       if (warnsWhen) return [{ check: name, about: 'unknown', warning: detail }];
-      return [buildUnknownFinding(`the evidence for ${name}`, detail)];
+      return [buildMissingEvidenceFinding(`the evidence for ${name}`, detail)];
     }
   });
   return (await Promise.all(results)).flat();

@@ -2,7 +2,7 @@ import { type BusUser, ColonnadeError, getBusPermissions, LIMITS, STREAMS } from
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
-import { describeForeignStream, isOwnStream, OWN_ACCOUNT_ADVICE } from '../ownership.ts';
+import { DEDICATED_ACCOUNT_ADVICE, describeForeignStream, isColonnadeStream } from '../ownership.ts';
 import { createPing } from '../ping.ts';
 import { retryWhileLeaderless } from '../retry-while-leaderless.ts';
 import type { ExistingStreams } from '../streams.ts';
@@ -18,7 +18,7 @@ const LIMITS_UNCHECKED_MESSAGE =
 const STARTUP_WAIT_MS = 1000;
 
 /** Logs a warning if the server's version or message size falls short. Never rejects. */
-export async function checkServer(
+export async function logServerWarnings(
   connection: NatsConnection,
   logger: BusLogger,
   payloadBytes: number = LIMITS.natsPayloadBytes,
@@ -38,7 +38,7 @@ export async function checkServiceRequirements(
   user: BusUser,
   logger: BusLogger,
 ): Promise<void> {
-  await checkServer(connection, logger);
+  await logServerWarnings(connection, logger);
   const { streams } = await jetstreamManager(connection, { checkAPI: false, timeout: STARTUP_WAIT_MS });
   const { publish } = getBusPermissions(user);
   const names = STREAMS.filter((name) => publish.includes(`$JS.API.STREAM.INFO.${name}`));
@@ -48,7 +48,7 @@ export async function checkServiceRequirements(
   const configs = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.config : []));
   assertNoObstacles(
     `${user} cannot use this NATS account`,
-    configs.filter((config) => !isOwnStream(config)).map(describeForeignStream),
+    configs.filter((config) => !isColonnadeStream(config)).map(describeForeignStream),
   );
 }
 
@@ -91,7 +91,7 @@ export async function checkProvisioningRequirements(
  * A `catch` handler for provisioning that gives the remedy if a permission is missing or JetStream is off. Either may
  * end with a server's restart, so a retry can help.
  */
-export function explainNoAccess(cause: Error): never {
+export function rethrowWithAccessAdvice(cause: Error): never {
   if (isNotPermitted(cause)) {
     const fix = 'give the provisioner the permissions that "provision nats-permissions" prints';
     throw new ColonnadeError('bus_unavailable', `${cause.message}: ${fix}`, { cause });
@@ -117,7 +117,9 @@ async function findOverlaps(
       const holders = await requestIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
       if (holders === undefined) return overlaps;
       for (const holder of holders.filter((other) => other !== name))
-        overlaps.push(`the stream ${holder} already stores subjects in ${subject}: ${OWN_ACCOUNT_ADVICE}`);
+        overlaps.push(
+          `the stream ${holder} already stores subjects in ${subject}: ${DEDICATED_ACCOUNT_ADVICE}`,
+        );
     }
   }
   return overlaps;

@@ -14,10 +14,10 @@ type CollectionNode = {
   candidates?: ReadonlySet<string> | undefined;
 };
 /** Collections by ID. Parents come before their children, and older siblings before younger ones. */
-export type AdoptedTree = ReadonlyMap<string, CollectionNode>;
+export type AdoptedCollectionTree = ReadonlyMap<string, CollectionNode>;
 
 /** The estate's current memberships by `MASTER/ID`, and the parent of each of its collections. */
-export type Fleet = {
+export type ExistingMemberships = {
   memberships: ReadonlyMap<string, readonly string[]>;
   parents: ReadonlyMap<string, string | null>;
 };
@@ -29,7 +29,7 @@ export function planCollectionTree(
   ledger: AdoptionLedger,
   source: SaltBoxData,
   owner: string | undefined,
-): AdoptedTree {
+): AdoptedCollectionTree {
   const tree = new Map<string, CollectionNode>();
   const children = Map.groupBy(source.collections, ({ parentId }) => parentId);
   const unvisited = new Set(source.collections);
@@ -75,8 +75,8 @@ function getMatchedMinions(
 export function planMinions(
   ledger: AdoptionLedger,
   source: SaltBoxData,
-  tree: AdoptedTree,
-  fleet: Fleet | undefined,
+  tree: AdoptedCollectionTree,
+  fleet: ExistingMemberships | undefined,
 ): ReadonlyMap<string, AdoptedMinion> {
   const masters = new Set<string>();
   for (const { name, status } of source.masters) {
@@ -117,7 +117,7 @@ function keepMemberships(
  * Finds the deepest collections that match a minion. That is enough, because members inherit the pillars of parent
  * collections.
  */
-function findDeepestCollections(tree: AdoptedTree, minionId: string): string[] {
+function findDeepestCollections(tree: AdoptedCollectionTree, minionId: string): string[] {
   const deepest = new Set<string>();
   for (const [id, { branch, members }] of tree) {
     if (!members.has(minionId)) continue;
@@ -134,7 +134,7 @@ function findDeepestCollections(tree: AdoptedTree, minionId: string): string[] {
  */
 export function warnAboutOrderConflicts(
   ledger: AdoptionLedger,
-  tree: AdoptedTree,
+  tree: AdoptedCollectionTree,
   minions: Iterable<AdoptedMinion>,
   names: ReadonlyMap<string, readonly string[]>,
 ): void {

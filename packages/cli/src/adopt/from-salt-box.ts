@@ -1,24 +1,24 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import type { Api, OperationQuery, OperationResponse } from '@colonnade/api-client';
+import type { OperationQuery, OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, LIMITS } from '@colonnade/contracts';
 import { readSaltBox, type SaltBoxData } from '@colonnade/estate-store/salt-box';
 import { decodeBase64, KEY_BYTES } from '@colonnade/keyring';
-import { EXIT, refusalError, usageError } from '../errors.ts';
+import { EXIT, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { readPrivateFile } from '../host/profiles.ts';
 import { readStoreLocation } from '../host/store-location.ts';
 import { uploadImport } from '../resources/import.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
-import type { Fleet } from './fleet.ts';
+import type { ExistingMemberships } from './fleet.ts';
 import type { ImportEntry } from './ledger.ts';
 import type { AdoptCommandOptions } from './options.ts';
 import { getPillarKey } from './pillars.ts';
 import {
   assertWithinImportLimits,
   findAdoptionObstacle,
-  planSaltBox,
-  type SaltBoxPlan,
-  type SaltBoxPlanInputs,
+  planSaltBoxAdoption,
+  type SaltBoxAdoptionInputs,
+  type SaltBoxAdoptionPlan,
   SPLIT_DATABASE_ADVICE,
 } from './plan.ts';
 import { printAdoption, toImportSource } from './print.ts';
@@ -63,10 +63,12 @@ export async function adoptSaltBox(
 
 function readKey(file: string): KeyObject {
   const text = readPrivateFile(file, 'the key file');
-  if (text === undefined) throw refusalError(`${file} does not exist`);
+  if (text === undefined) throw usageErrorWithoutHelp(`${file} does not exist`);
   const bytes = decodeBase64(text.trim());
   if (bytes?.length === KEY_BYTES) return createSecretKey(bytes);
-  throw refusalError(`${file} must contain only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
+  throw usageErrorWithoutHelp(
+    `${file} must contain only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`,
+  );
 }
 
 async function readSource(url: string, options: AdoptCommandOptions): Promise<SaltBoxData> {
@@ -84,7 +86,7 @@ async function readSource(url: string, options: AdoptCommandOptions): Promise<Sa
 }
 
 /** Reads the tree's owner and the secrets that are already in the estate, from an earlier run or from later edits. */
-async function readEstate(api: Api, { collections }: SaltBoxData): Promise<SaltBoxPlanInputs> {
+async function readEstate(api: TypedApiClient, { collections }: SaltBoxData): Promise<SaltBoxAdoptionInputs> {
   const id = collections.find(({ parentId }) => parentId === '')?.id;
   const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
   const secretTimes = new Map<string, number>();
@@ -99,7 +101,7 @@ async function readEstate(api: Api, { collections }: SaltBoxData): Promise<SaltB
   return { owner: root?.owner, secretTimes, fleet: hasSkipped ? await readFleet(api) : undefined };
 }
 
-async function readFleet(api: Api): Promise<Fleet> {
+async function readFleet(api: TypedApiClient): Promise<ExistingMemberships> {
   const minions = await api.readAll('GET /minions', {});
   const collections = await api.readAll('GET /collections', {});
   return {
@@ -112,9 +114,9 @@ async function readFleet(api: Api): Promise<Fleet> {
 async function planWithDryRun(
   session: Session,
   source: SaltBoxData,
-  inputs: SaltBoxPlanInputs,
-): Promise<{ plan: SaltBoxPlan; report: ImportReport }> {
-  const plan = planSaltBox(source, inputs);
+  inputs: SaltBoxAdoptionInputs,
+): Promise<{ plan: SaltBoxAdoptionPlan; report: ImportReport }> {
+  const plan = planSaltBoxAdoption(source, inputs);
   checkKey(plan, inputs.key);
   assertWithinImportLimits(plan.entries);
   const report = await sendImport(session, plan.entries, { dry_run: 'true' });
@@ -133,11 +135,11 @@ async function planWithDryRun(
 }
 
 /** If no secret decrypts, the key is wrong. Say so instead of listing every secret. */
-function checkKey({ decrypted, findings }: SaltBoxPlan, key: KeyObject | undefined): void {
+function checkKey({ decrypted, findings }: SaltBoxAdoptionPlan, key: KeyObject | undefined): void {
   const count = findings.filter(({ verdict }) => verdict === 'unreadable').length;
   if (count === 0 || decrypted > 0) return;
   const summary = `the database has ${formatQuantity(count, 'secret')}`;
-  throw refusalError(
+  throw usageErrorWithoutHelp(
     key === undefined
       ? `${summary}: pass Salt.Box's pillars_kek_b64 with --key-file`
       : `${summary}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,

@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { ColonnadeError, decode, formatQuantity } from '@colonnade/contracts';
 import {
-  type AdoptFields,
   type AdoptionPlan,
   type AdoptOptions,
-  adopt,
+  adoptPillarDocuments,
   planAdoption,
   SALT_BOX_FIELDS,
+  type SourceFieldNames,
 } from '@colonnade/estate-store/adopt';
 import { fromPlain } from '@colonnade/value';
 import { z } from 'zod';
@@ -46,7 +46,7 @@ export async function adoptIntoStore(
   if (dryRun) return plan.misfits.count === 0 && !isEmpty ? EXIT.ok : EXIT.differs;
   const digest = options.confirm ?? plan.confirm;
   if (options.confirm === undefined) await confirm(`adopt ${plan.fits} pillars as planned`, options.yes);
-  const report = await adopt({ ...settings, confirm: digest, leaveOut: options['leave-out'] });
+  const report = await adoptPillarDocuments({ ...settings, confirm: digest, leaveOut: options['leave-out'] });
   if (session.json) await session.out.json(fromPlain(report));
   else
     await session.out.fields([
@@ -83,8 +83,8 @@ async function printPlan({ out, json }: Session, plan: AdoptionPlan): Promise<vo
 }
 
 /** @throws ColonnadeError `misconfigured` | `bad_request` naming the field */
-async function readFields(file: string): Promise<Partial<AdoptFields>> {
+async function readFields(file: string): Promise<Partial<SourceFieldNames>> {
   const text = await readFile(file).catch(createFileErrorHandler(file));
   const names = Object.keys(SALT_BOX_FIELDS).map((name) => [name, z.string().optional()]);
-  return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<AdoptFields>;
+  return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<SourceFieldNames>;
 }

@@ -2,7 +2,7 @@ import { type BulkRecord, ColonnadeError, decodeTree, LIMITS, zBulkRecord } from
 import { stringifyOrdered, type Value } from '@colonnade/value';
 
 /** Identifies a Salt.Box document so that the user can find it. `id` is its `_id`, or the name of a master. */
-export type DocumentOrigin = { kind: BulkRecord['kind']; id: string; name: string };
+export type SaltBoxDocumentRef = { kind: BulkRecord['kind']; id: string; name: string };
 
 /**
  * Why a document is not imported.
@@ -12,24 +12,26 @@ export type DocumentOrigin = { kind: BulkRecord['kind']; id: string; name: strin
  * - `unreadable`: it is a secret that does not decrypt, so nothing is adopted.
  */
 export type OmissionVerdict = 'unused' | 'kept' | 'misfit' | 'unreadable';
-export type AdoptionFinding = DocumentOrigin & { verdict: OmissionVerdict; why: string };
+export type OmittedDocument = SaltBoxDocumentRef & { verdict: OmissionVerdict; why: string };
 
 /** One line of the import, which may contain a plaintext secret. */
-export type ImportEntry = DocumentOrigin & { line: string };
+export type ImportEntry = SaltBoxDocumentRef & { line: string };
 
 /** Records whether each document is imported or left out, and why. */
 export type AdoptionLedger = {
   entries: ImportEntry[];
-  findings: AdoptionFinding[];
+  findings: OmittedDocument[];
   warnings: Set<string>;
   /** Adds the record to the import, unless it is a misfit. @returns whether it was added */
-  admit(origin: DocumentOrigin, fields: Readonly<Record<string, Value>>): boolean;
-  omit(origin: DocumentOrigin, verdict: OmissionVerdict, why: string): void;
+  admit(origin: SaltBoxDocumentRef, fields: Readonly<Record<string, Value>>): boolean;
+  omit(origin: SaltBoxDocumentRef, verdict: OmissionVerdict, why: string): void;
 };
 
 /** @param refused the records that pillar-api refused in a dry run */
-export function createAdoptionLedger(refused: readonly (DocumentOrigin & { why: string })[]): AdoptionLedger {
-  const toOriginKey = ({ kind, id }: DocumentOrigin) => `${kind} ${id}`;
+export function createAdoptionLedger(
+  refused: readonly (SaltBoxDocumentRef & { why: string })[],
+): AdoptionLedger {
+  const toOriginKey = ({ kind, id }: SaltBoxDocumentRef) => `${kind} ${id}`;
   const reasons = new Map(refused.map((refusal) => [toOriginKey(refusal), refusal.why]));
   const ledger: AdoptionLedger = {
     entries: [],

@@ -1,4 +1,4 @@
-import type { Options } from '../command.ts';
+import type { ParsedOptions } from '../command.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 
 export const ADOPT_OPTIONS = {
@@ -28,4 +28,4 @@ export const ADOPT_OPTIONS = {
   },
 } as const;
 
-export type AdoptCommandOptions = Options<typeof ADOPT_OPTIONS>;
+export type AdoptCommandOptions = ParsedOptions<typeof ADOPT_OPTIONS>;

@@ -9,13 +9,13 @@ import {
 import type { SaltBoxData, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
 import { looksLikeDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
-import type { AdoptedMinion, AdoptedTree } from './fleet.ts';
-import type { AdoptionFinding, AdoptionLedger } from './ledger.ts';
+import type { AdoptedCollectionTree, AdoptedMinion } from './fleet.ts';
+import type { AdoptionLedger, OmittedDocument } from './ledger.ts';
 import { decryptSaltBoxPillar } from './secrets.ts';
 
 /** The adopted records that pillars can be assigned to. */
 export type AdoptedTargets = {
-  tree: AdoptedTree;
+  tree: AdoptedCollectionTree;
   owner: string | undefined;
   minions: ReadonlyMap<string, AdoptedMinion>;
   templates: ReadonlySet<string>;
@@ -23,11 +23,11 @@ export type AdoptedTargets = {
 };
 
 /** The time in milliseconds at which each secret in the estate last changed, keyed by `getPillarKey`. */
-export type SecretTimes = ReadonlyMap<string, number>;
+export type SecretChangeTimes = ReadonlyMap<string, number>;
 
 const WRONG_ENV = 'its pillarenv does not match its tgt_type';
 
-type Omission = Pick<AdoptionFinding, 'verdict' | 'why'>;
+type Omission = Pick<OmittedDocument, 'verdict' | 'why'>;
 type Target = { fields: Record<string, string> } | Omission;
 
 export function getPillarKey({ pillarenv, name }: { pillarenv: string; name: string }): string {
@@ -53,7 +53,7 @@ export function planPillars(
   ledger: AdoptionLedger,
   source: SaltBoxData,
   targets: AdoptedTargets,
-  { key, secretTimes }: { key: KeyObject | undefined; secretTimes: SecretTimes },
+  { key, secretTimes }: { key: KeyObject | undefined; secretTimes: SecretChangeTimes },
 ): { decrypted: number; names: ReadonlyMap<string, readonly string[]> } {
   const findTarget = createTargetFinder(source, targets);
   const byAge = source.pillars.toSorted((a, b) => a.createdMs - b.createdMs);

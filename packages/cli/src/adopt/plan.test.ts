@@ -5,7 +5,12 @@ import { LIMITS } from '@colonnade/contracts';
 import type { SaltBoxData, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
 import { createFixedKeys, encrypt, sealValue } from '@colonnade/keyring';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { assertWithinImportLimits, findAdoptionObstacle, planSaltBox, type SaltBoxPlan } from './plan.ts';
+import {
+  assertWithinImportLimits,
+  findAdoptionObstacle,
+  planSaltBoxAdoption,
+  type SaltBoxAdoptionPlan,
+} from './plan.ts';
 import { extractPillarSchema } from './template-schema.ts';
 
 const key = createSecretKey(Buffer.alloc(32, 1));
@@ -44,9 +49,10 @@ const buildSaltBox = (overrides: Partial<SaltBoxData>): SaltBoxData => ({
   ...overrides,
 });
 
-const listRecords = ({ entries }: SaltBoxPlan, kind: string) =>
+const listRecords = ({ entries }: SaltBoxAdoptionPlan, kind: string) =>
   entries.filter((entry) => entry.kind === kind).map(({ line }) => JSON.parse(line));
-const listVerdicts = ({ findings }: SaltBoxPlan) => findings.map(({ id, verdict }) => `${id} ${verdict}`);
+const listVerdicts = ({ findings }: SaltBoxAdoptionPlan) =>
+  findings.map(({ id, verdict }) => `${id} ${verdict}`);
 
 test('a minion joins the deepest collections whose whole branch matches, older branches first', () => {
   const collections = [
@@ -59,7 +65,7 @@ test('a minion joins the deepest collections whose whole branch matches, older b
     ...['root', 'child', 'b'].map((id) => buildPillar(`collection:${id};user:ann`, 'port', { id })),
     ...['a', 'child'].map((id) => buildPillar(`collection:${id};user:ann`, 'inherited', { id })),
   ];
-  const plan = planSaltBox(buildSaltBox({ collections, pillars }));
+  const plan = planSaltBoxAdoption(buildSaltBox({ collections, pillars }));
   assert.equal(String(listRecords(plan, 'collection').map(({ id }) => id)), 'root,a,child,b');
   assert.deepEqual(
     listRecords(plan, 'minion').map((minion) => minion.collections),
@@ -73,7 +79,7 @@ test('a minion joins the deepest collections whose whole branch matches, older b
 test('a skipped query leaves its branch without members', () => {
   const skipped = { ...buildCollection('a', 'root'), matches: { skipped: 'why' } };
   const collections = [buildCollection('root', '', '1'), skipped, buildCollection('child', 'a', '1')];
-  const plan = planSaltBox(buildSaltBox({ collections }));
+  const plan = planSaltBoxAdoption(buildSaltBox({ collections }));
   assert.deepEqual(listRecords(plan, 'minion')[0].collections, ['root']);
   assert.match(String(plan.warnings), /"A".*no members: why/u);
 });
@@ -92,7 +98,7 @@ test('a later run keeps the members of a skipped branch, in their order', () => 
   ]);
   const planMemberships = (...current: string[]) => {
     const fleet = { memberships: new Map([['m/web-1', current]]), parents };
-    return listRecords(planSaltBox(buildSaltBox({ collections }), { fleet }), 'minion').map(
+    return listRecords(planSaltBoxAdoption(buildSaltBox({ collections }), { fleet }), 'minion').map(
       (minion) => minion.collections,
     );
   };
@@ -104,7 +110,7 @@ test('a skipped collection does not keep a member that its parent excludes', () 
   const skipped = { ...buildCollection('a', 'prod'), matches: { skipped: 'why' } };
   const collections = [buildCollection('root', '', '1'), buildCollection('prod', 'root'), skipped];
   const fleet = { memberships: new Map([['m/web-1', ['a']]]), parents: new Map() };
-  const [minion] = listRecords(planSaltBox(buildSaltBox({ collections }), { fleet }), 'minion');
+  const [minion] = listRecords(planSaltBoxAdoption(buildSaltBox({ collections }), { fleet }), 'minion');
   assert.deepEqual(minion?.collections, ['root']);
 });
 
@@ -118,7 +124,7 @@ test('orphaned, circular and too deeply nested collections are misfits', () => {
     buildCollection('y', 'z'),
     buildCollection('z', 'y'),
   ];
-  const plan = planSaltBox(buildSaltBox({ collections }));
+  const plan = planSaltBoxAdoption(buildSaltBox({ collections }));
   assert.deepEqual(listVerdicts(plan), ['c32 misfit', 'x misfit', 'y misfit', 'z misfit']);
 });
 
@@ -126,13 +132,13 @@ test('the main author owns the tree, unless it already has an owner', () => {
   const pillars = ['bob', 'ann', 'ann'].map((user, i) =>
     buildPillar(`collection:root;user:${user}`, `p${i}`),
   );
-  const plan = planSaltBox(buildSaltBox({ pillars }));
+  const plan = planSaltBoxAdoption(buildSaltBox({ pillars }));
   assert.deepEqual([listRecords(plan, 'collection')[0].owner, listVerdicts(plan)], ['ann', ['p0 misfit']]);
-  assert.deepEqual(listVerdicts(planSaltBox(buildSaltBox({ pillars }), { owner: 'bob' })), [
+  assert.deepEqual(listVerdicts(planSaltBoxAdoption(buildSaltBox({ pillars }), { owner: 'bob' })), [
     'p1 misfit',
     'p2 misfit',
   ]);
-  assert.equal(listRecords(planSaltBox(buildSaltBox({})), 'collection')[0].owner, undefined);
+  assert.equal(listRecords(planSaltBoxAdoption(buildSaltBox({})), 'collection')[0].owner, undefined);
 });
 
 test('skips older duplicates and the pillars of deleted minions and ended tasks without asking', () => {
@@ -143,7 +149,7 @@ test('skips older duplicates and the pillars of deleted minions and ended tasks 
     buildPillar('task:over', 'c'),
     buildPillar('task:deleted', 'd'),
   ];
-  const plan = planSaltBox(buildSaltBox({ pillars, tasks: [buildTask('over', 'finished')] }));
+  const plan = planSaltBoxAdoption(buildSaltBox({ pillars, tasks: [buildTask('over', 'finished')] }));
   assert.deepEqual(listVerdicts(plan), ['old unused', 'b unused', 'c unused', 'd unused']);
   assert.equal(listRecords(plan, 'pillar')[0].value, 2);
   assert.equal(findAdoptionObstacle(plan, false), undefined);
@@ -176,7 +182,7 @@ test('skipping anything else requires --leave-out', () => {
     ],
     pillars: [...invalidPillars, buildPillar('base', 'fits')],
   });
-  const plan = planSaltBox(source, { key });
+  const plan = planSaltBoxAdoption(source, { key });
   const expected = [
     's unused',
     'large misfit',
@@ -187,7 +193,7 @@ test('skipping anything else requires --leave-out', () => {
   assert.match(findAdoptionObstacle(plan, false) ?? '', /--leave-out/u);
   assert.equal(findAdoptionObstacle(plan, true), undefined);
   assert.match(
-    findAdoptionObstacle(planSaltBox({ ...source, pillars: invalidPillars }, { key }), true) ?? '',
+    findAdoptionObstacle(planSaltBoxAdoption({ ...source, pillars: invalidPillars }, { key }), true) ?? '',
     /no pillar/u,
   );
 });
@@ -199,9 +205,12 @@ test('a task whose template is missing or refused gets the placeholder template'
     buildTask('b', 'wait_minions', ['2'], 'bad'),
   ];
   const refused = [{ kind: 'template', id: 'bad', name: 'bad', why: 'no' } as const];
-  const plan = planSaltBox(buildSaltBox({ templates, tasks: [...tasks, buildTask('c', 'running')] }), {
-    refused,
-  });
+  const plan = planSaltBoxAdoption(
+    buildSaltBox({ templates, tasks: [...tasks, buildTask('c', 'running')] }),
+    {
+      refused,
+    },
+  );
   assert.equal(String(listRecords(plan, 'template').map(({ id }) => id)), 'good,salt-box');
   assert.deepEqual(
     listRecords(plan, 'task').map(({ tpl_id, state, minions }) => `${tpl_id} ${state} ${minions.length}`),
@@ -216,7 +225,7 @@ test('marked or encrypted values stay secret, and one that does not decrypt stop
     buildPillar('base', 'prefixed', { isSecret: true, value: seal('pillars:root:f00:base:prefixed', 'c') }),
     buildPillar('base', 'renamed', { isSecret: true, value: seal('root:f00:base:former', 'd') }),
   ];
-  const plan = planSaltBox(buildSaltBox({ pillars }), { key });
+  const plan = planSaltBoxAdoption(buildSaltBox({ pillars }), { key });
   assert.equal(
     String(listRecords(plan, 'pillar').map((record) => record.is_secret && record.value)),
     'a,b,c',
@@ -233,7 +242,7 @@ test('a secret in the estate is replaced only by a newer secret', () => {
     buildPillar('base', 'newer plain', { modifiedMs: 3 }),
   ];
   const secretTimes = new Map(pillars.map(({ name }) => [`base ${name}`, 2]));
-  const plan = planSaltBox(buildSaltBox({ pillars }), { secretTimes });
+  const plan = planSaltBoxAdoption(buildSaltBox({ pillars }), { secretTimes });
   assert.deepEqual(listVerdicts(plan), ['older kept', 'older plain kept', 'newer plain misfit']);
   assert.equal(String(listRecords(plan, 'pillar').map(({ name }) => name)), 'newer');
 });
@@ -252,9 +261,12 @@ test('a secret that decrypts to a non-JSON value is a misfit, not a key error', 
     ct_b64: encrypt(dek, nonce, aad, Buffer.from('NaN')),
     dek_wrapped_b64: encrypt(key, nonce, `pillars-dek:k:${aad}`, dek),
   };
-  const plan = planSaltBox(buildSaltBox({ pillars: [buildPillar('base', 'nan', { value: { $enc } })] }), {
-    key,
-  });
+  const plan = planSaltBoxAdoption(
+    buildSaltBox({ pillars: [buildPillar('base', 'nan', { value: { $enc } })] }),
+    {
+      key,
+    },
+  );
   assert.deepEqual(listVerdicts(plan), ['nan misfit']);
 });
 

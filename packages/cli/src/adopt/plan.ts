@@ -1,21 +1,26 @@
 import type { KeyObject } from 'node:crypto';
 import { ColonnadeError, formatQuantity, LIMITS } from '@colonnade/contracts';
 import type { SaltBoxData } from '@colonnade/estate-store/salt-box';
-import { type Fleet, planCollectionTree, planMinions, warnAboutOrderConflicts } from './fleet.ts';
 import {
-  type AdoptionFinding,
+  type ExistingMemberships,
+  planCollectionTree,
+  planMinions,
+  warnAboutOrderConflicts,
+} from './fleet.ts';
+import {
   createAdoptionLedger,
-  type DocumentOrigin,
   type ImportEntry,
   type OmissionVerdict,
+  type OmittedDocument,
+  type SaltBoxDocumentRef,
 } from './ledger.ts';
-import { findMainAuthor, planPillars, type SecretTimes } from './pillars.ts';
+import { findMainAuthor, planPillars, type SecretChangeTimes } from './pillars.ts';
 import { planTasks, planTemplates } from './tasks.ts';
 
-export type SaltBoxPlan = {
+export type SaltBoxAdoptionPlan = {
   /** The records to import, each listed after the records that it refers to. */
   entries: readonly ImportEntry[];
-  findings: readonly AdoptionFinding[];
+  findings: readonly OmittedDocument[];
   warnings: readonly string[];
   /** The owner of the collection tree, or undefined for the caller. */
   owner: string | undefined;
@@ -23,22 +28,25 @@ export type SaltBoxPlan = {
   decrypted: number;
 };
 
-export type SaltBoxPlanInputs = {
+export type SaltBoxAdoptionInputs = {
   key?: KeyObject | undefined;
   /** The owner of the tree, if an earlier run created it. */
   owner?: string | undefined;
-  secretTimes?: SecretTimes;
+  secretTimes?: SecretChangeTimes;
   /** Needed only if a collection's query is skipped. */
-  fleet?: Fleet | undefined;
+  fleet?: ExistingMemberships | undefined;
   /** The records that pillar-api refused in a dry run. Anything that depends on them is left out too. */
-  refused?: readonly (DocumentOrigin & { why: string })[];
+  refused?: readonly (SaltBoxDocumentRef & { why: string })[];
 };
 
 export const SPLIT_DATABASE_ADVICE =
   'adopt a copy of the database that contains some of the pillars, then a copy with the rest';
 
 /** Converts a Salt.Box database into import records, and reports what is left out. */
-export function planSaltBox(source: SaltBoxData, inputs: SaltBoxPlanInputs = {}): SaltBoxPlan {
+export function planSaltBoxAdoption(
+  source: SaltBoxData,
+  inputs: SaltBoxAdoptionInputs = {},
+): SaltBoxAdoptionPlan {
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = inputs;
   const ledger = createAdoptionLedger(refused);
   const tree = planCollectionTree(ledger, source, owner);
@@ -63,7 +71,7 @@ export function assertWithinImportLimits(entries: readonly ImportEntry[]): void 
 
 /** Explains why the plan can't be applied and what to do, or returns undefined if it can be applied. */
 export function findAdoptionObstacle(
-  { entries, findings }: SaltBoxPlan,
+  { entries, findings }: SaltBoxAdoptionPlan,
   leaveOut: boolean,
 ): string | undefined {
   const count = (expected: OmissionVerdict) => findings.filter(({ verdict }) => verdict === expected).length;

@@ -2,8 +2,8 @@ import type { OperationResponse } from '@colonnade/api-client';
 import type { ImportSource } from '../host/record-file.ts';
 import { showImportReport } from '../resources/import.ts';
 import type { Session } from '../session.ts';
-import type { AdoptionFinding, ImportEntry, OmissionVerdict } from './ledger.ts';
-import type { SaltBoxPlan } from './plan.ts';
+import type { ImportEntry, OmissionVerdict, OmittedDocument } from './ledger.ts';
+import type { SaltBoxAdoptionPlan } from './plan.ts';
 
 const LABELS: Readonly<Record<OmissionVerdict, string>> = {
   unused: 'left out',
@@ -28,7 +28,7 @@ export function toImportSource(entries: readonly ImportEntry[]): ImportSource {
 /** Shows what the import changes, what it leaves out, and how Colonnade will behave differently from Salt.Box. */
 export async function printAdoption(
   session: Session,
-  { entries, findings, warnings, owner }: SaltBoxPlan,
+  { entries, findings, warnings, owner }: SaltBoxAdoptionPlan,
   report: OperationResponse<'POST /import'>,
 ): Promise<void> {
   const { out } = session;
@@ -57,7 +57,7 @@ export async function printAdoption(
   if (hasKind('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
 }
 
-function* describeFindings(findings: readonly AdoptionFinding[]): Generator<string> {
+function* describeFindings(findings: readonly OmittedDocument[]): Generator<string> {
   for (const [verdict, label] of Object.entries(LABELS)) {
     const verdictFindings = findings.filter((finding) => finding.verdict === verdict);
     const limit = verdict === 'unused' ? MAX_LISTED_PER_REASON : Number.POSITIVE_INFINITY;

@@ -3,12 +3,12 @@ import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts';
 import type { SaltBoxPillar } from '@colonnade/estate-store/salt-box';
 import { createFixedKeys, openValue, UnstorableValue } from '@colonnade/keyring';
 import { isMapping, type Value } from '@colonnade/value';
-import type { AdoptionFinding } from './ledger.ts';
+import type { OmittedDocument } from './ledger.ts';
 
 /** Some versions of Salt.Box add a prefix to the AAD but still call the format version 1. */
 const AAD_PREFIXES = ['', 'pillars:'];
 
-type DecryptResult = { value: Value; wasEncrypted: boolean } | Pick<AdoptionFinding, 'verdict' | 'why'>;
+type DecryptResult = { value: Value; wasEncrypted: boolean } | Pick<OmittedDocument, 'verdict' | 'why'>;
 
 /**
  * Returns the value that Salt.Box gives to minions. Salt.Box decrypts anything that looks encrypted, regardless of

@@ -1,16 +1,16 @@
-import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
-import { formatPlainText, type RecordDescription } from '../terminal/description.ts';
+import { formatSettingAsText, type RecordDescription } from '../terminal/description.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 
-export type Grants = Pick<ResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
+export type TokenRoles = Pick<ListResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
 
 /** Returns a phrase such as `viewer, editor (collections: web)`. */
-export function formatRoles({ roles, scoped_roles, inventories_of: master }: Grants): string {
+export function formatRoles({ roles, scoped_roles, inventories_of: master }: TokenRoles): string {
   if (master !== undefined) return `sender of ${master}'s inventories`;
-  return formatPlainText([
+  return formatSettingAsText([
     ...roles,
-    ...scoped_roles.map(({ role, ...scope }) => `${role} (${formatPlainText(scope)})`),
+    ...scoped_roles.map(({ role, ...scope }) => `${role} (${formatSettingAsText(scope)})`),
   ]);
 }
 

@@ -2,7 +2,7 @@ import type { OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
 import type { RecordDescription } from '../terminal/description.ts';
-import { formatPillarValue, type Pillar, SECRET_COLUMN, TARGET_COLUMN } from '../terminal/results.ts';
+import { formatPillarValue, type Pillar, SECRECY_COLUMN, TARGET_COLUMN } from '../terminal/results.ts';
 import { formatAgeAndTime, formatDuration } from '../terminal/times.ts';
 
 type Version = OperationResponse<'GET /pillars/:pid/versions/:tick'>;
@@ -19,7 +19,7 @@ export function describePillar(pillar: Pillar): RecordDescription {
   });
 }
 
-export function describeVersion(version: Version): RecordDescription {
+export function describePillarVersion(version: Version): RecordDescription {
   const { op, clock, at, by, reason, emergency, purged } = version;
   return describeValue(version, {
     ...(purged && { value: '(purged)' }),
@@ -41,7 +41,7 @@ function describeValue(
     pillar: name,
     target: TARGET_COLUMN.format(pillar),
     value: isShort ? inline : undefined,
-    secret: SECRET_COLUMN.format(pillar),
+    secret: SECRECY_COLUMN.format(pillar),
     hidden: hidden || undefined,
     ...extraFields,
   };

@@ -32,7 +32,7 @@ export function describeSubscription(service: string, subscription: Subscription
   return {
     fields: {
       service,
-      delivery: describeDelivery(subscription),
+      delivery: describeEventDeliveryStatus(subscription),
       receives: subscription.events,
       scope: subscription.scope,
       webhook: subscription.webhook,
@@ -50,7 +50,7 @@ export function describeSubscription(service: string, subscription: Subscription
 }
 
 /** Says how a subscriber gets its events, and what keeps them from arriving. */
-export function describeDelivery(subscription: Subscription): string {
+export function describeEventDeliveryStatus(subscription: Subscription): string {
   const { webhook, paused_until, is_full, last_error_at = '', last_success_at = '' } = subscription;
   const problems = paused_until ? ['paused'] : last_error_at > last_success_at ? ['failing'] : [];
   return [webhook === undefined ? 'inbox' : 'webhook', ...problems, ...(is_full ? ['full'] : [])].join(', ');

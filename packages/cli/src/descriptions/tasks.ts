@@ -1,4 +1,4 @@
-import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import type { Session } from '../session.ts';
 import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
@@ -16,7 +16,7 @@ const OMISSION_REASONS = {
   other_branch: 'it belongs to another branch of the schema',
 };
 
-export function formatTaskState({ state, live, ended_at }: ResponseItem<'GET /tasks'>): string {
+export function formatTaskState({ state, live, ended_at }: ListResponseItem<'GET /tasks'>): string {
   return live || ended_at !== null ? state : 'expired';
 }
 

@@ -2,9 +2,9 @@ import { MERGE_OPTIONS_PILLAR, SECRET_MASK } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { findSuspectedScalars } from '../host/likely-secrets.ts';
-import type { ConcealPredicate, LocatedPlan } from './plan-view.ts';
+import type { PlanWithFileLocations, SecretRowPredicate } from './plan-view.ts';
 import { findSuspectedSecrets, isListedAsNotSecret } from './suspected-secrets.ts';
-import { findUnsealedValues } from './unsealed.ts';
+import { findPlainValuesReplacingSecrets } from './unsealed.ts';
 
 /** Shorter texts turn up inside other values by chance. */
 const MIN_TRACED_LENGTH = 4;
@@ -13,17 +13,17 @@ const MIN_TRACED_LENGTH = 4;
  * Creates a test for the rows of a plan that would show a plain value that looks like a secret. That includes old
  * values, values that replace a secret, and copies that references make under other names.
  */
-export function createConcealPredicate(
-  { changes = [], effects }: LocatedPlan,
+export function createSecretRowPredicate(
+  { changes = [], effects }: PlanWithFileLocations,
   { records, settings }: Pick<EstateFolder, 'records' | 'settings'>,
-): ConcealPredicate {
-  const findRowSuspects = ({ path, before, after }: Parameters<ConcealPredicate>[0]) => {
+): SecretRowPredicate {
+  const findRowSuspects = ({ path, before, after }: Parameters<SecretRowPredicate>[0]) => {
     const segments = path.split(':');
     if (segments[0] === MERGE_OPTIONS_PILLAR) return [];
     const keys = segments.filter((segment, i) => i === 0 || !/^\d+$/u.test(segment));
     return [
       ...[before, after].flatMap((side) => findSuspectedScalars(keys, side ?? null)),
-      ...findUnsealedValues({ before, after }, { masks: true }),
+      ...findPlainValuesReplacingSecrets({ before, after }, { masks: true }),
     ]
       .filter(({ text }) => text !== SECRET_MASK)
       .filter(({ steps }) => {

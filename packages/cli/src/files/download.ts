@@ -1,11 +1,11 @@
 import {
   ColonnadeError,
   decodeTree,
-  type FileRecord,
+  type EstateFileRecord,
   type FilesHeader,
   parseMessage,
   toTolerantSchema,
-  zFileRecord,
+  zEstateFileRecord,
 } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
@@ -23,7 +23,7 @@ export async function downloadEstateRecords(
   const [head, ...records] = text
     .split('\n')
     .slice(0, -1)
-    .map((line) => decodeTree(toTolerantSchema(zFileRecord), parseMessage(line)));
+    .map((line) => decodeTree(toTolerantSchema(zEstateFileRecord), parseMessage(line)));
   if (head?.kind !== 'head' || head.records !== records.length) throw truncatedError();
-  return { head: head satisfies FilesHeader, records: records as FileRecord[] };
+  return { head: head satisfies FilesHeader, records: records as EstateFileRecord[] };
 }

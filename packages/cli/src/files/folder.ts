@@ -4,7 +4,7 @@ import { LIMITS } from '@colonnade/contracts';
 import { classifyEstateFile, type FileProblem, SETTINGS_FILE } from '@colonnade/estate-files';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { isUtf16 } from '@colonnade/value';
-import { createFileErrorHandler, refusalError } from '../errors.ts';
+import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { listCommittedFiles, readCommittedFiles } from './git.ts';
 
 // Reads an estate folder from disk or from a commit. The files are small, so reading them sequentially is fastest.
@@ -48,7 +48,7 @@ export function readWorkingTree(folder: string): FolderTexts {
       const fullPath = path.join(folder, file);
       entryCount += 1;
       if (entryCount > 2 * LIMITS.importRecords)
-        throw refusalError(`${folder} has too many files to be an estate folder`);
+        throw usageErrorWithoutHelp(`${folder} has too many files to be an estate folder`);
       if (entry.name.startsWith('.')) continue;
       if (entry.isDirectory()) walk(file);
       else if (!canAffectPlan(file, entry.isFile())) continue;
@@ -61,7 +61,7 @@ export function readWorkingTree(folder: string): FolderTexts {
 }
 
 /** @throws ColonnadeError `misconfigured` */
-export async function readCommit(folder: string, commit: string): Promise<FolderTexts> {
+export async function readFolderAtCommit(folder: string, commit: string): Promise<FolderTexts> {
   const entries = (await listCommittedFiles(folder, commit)).filter((entry) =>
     canAffectPlan(entry.path, entry.isRegularFile),
   );

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { refusalError } from '../errors.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
 
 /** Limits git's output. A commit's files can be as large as a plan, plus their comments. */
 const MAX_OUTPUT_BYTES = 512 * 1024 * 1024;
@@ -16,7 +16,7 @@ function runGit(folder: string, args: readonly string[], input = ''): Promise<Gi
         resolve({ code, stdout, stderr: String(stderr).trim() });
       else
         reject(
-          refusalError(
+          usageErrorWithoutHelp(
             code === 'ENOENT' ? 'this needs git, which is not on the PATH' : `git failed: ${error?.message}`,
           ),
         );
@@ -30,7 +30,7 @@ function runGit(folder: string, args: readonly string[], input = ''): Promise<Gi
 async function git(folder: string, args: readonly string[], input?: string): Promise<Buffer> {
   const { code, stdout, stderr } = await runGit(folder, args, input);
   if (code === 0) return stdout;
-  throw refusalError(`git cannot read ${folder}: ${stderr.split('\n')[0]}`);
+  throw usageErrorWithoutHelp(`git cannot read ${folder}: ${stderr.split('\n')[0]}`);
 }
 
 const splitOnNul = (output: Buffer) => String(output).split('\0').slice(0, -1);
@@ -96,7 +96,7 @@ export async function readCommittedFiles(folder: string, files: readonly Committ
     const start = output.indexOf('\n', offset) + 1;
     const size = Number(output.toString('ascii', offset, start));
     if (Number.isNaN(size))
-      throw refusalError(`git cannot read ${path}: its content is missing from this clone`);
+      throw usageErrorWithoutHelp(`git cannot read ${path}: its content is missing from this clone`);
     offset = start + size + 1;
     return output.subarray(start, start + size);
   });

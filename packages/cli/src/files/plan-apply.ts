@@ -3,24 +3,24 @@ import { clipText, formatQuantity, LIMITS, type Plan } from '@colonnade/contract
 import { classifyEstateFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refusalError } from '../errors.ts';
+import { EXIT, usageErrorWithoutHelp } from '../errors.ts';
 import { printProposalCreated } from '../review.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
-import { createConcealPredicate } from './conceal.ts';
+import { createSecretRowPredicate } from './conceal.ts';
 import { assertValidDigest } from './digest.ts';
-import { readCommit, readWorkingTree } from './folder.ts';
+import { readFolderAtCommit, readWorkingTree } from './folder.ts';
 import { findChangedFiles, isAncestor, readHead } from './git.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
-import { buildPlanView, formatPlanText, type LocatedPlan, toPlanJson } from './plan-view.ts';
+import { buildPlanView, formatPlanText, type PlanWithFileLocations, toPlanJson } from './plan-view.ts';
 import {
   buildInvalidFilesPlan,
-  type CheckedFiles,
-  checkFiles,
+  type CheckedEstateFolder,
+  checkEstateFolder,
   checkSuspectedSecrets,
   fetchAppliedCommit,
+  planOrApplyFiles,
   requireHeadDescendsFrom,
-  sendFiles,
 } from './send-files.ts';
 
 const args = { folder: { help: 'the folder that "colonnade pull" wrote' } } as const;
@@ -67,7 +67,7 @@ const planCommand = defineCommand({
     ['plan estate --check', 'run nightly to find manual changes'],
   ],
   async run(session, { args: { folder }, options }) {
-    const parsedFiles = checkFiles(folder, readWorkingTree(folder));
+    const parsedFiles = checkEstateFolder(folder, readWorkingTree(folder));
     if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
     const after = await fetchAppliedCommit(session, parsedFiles);
     await requireHeadDescendsFrom(folder, after, options.after);
@@ -76,7 +76,7 @@ const planCommand = defineCommand({
       const code = await showRefusal(session, files, options);
       return options.check && files.hasDrifted ? EXIT.differs : code;
     }
-    const plan = await sendFiles(session, files, { after, check: options.check });
+    const plan = await planOrApplyFiles(session, files, { after, check: options.check });
     const code = await showPlan(session, plan, files, options);
     const findingCount = countChanges(plan) + (plan.misfits?.length ?? 0);
     return options.check && code !== EXIT.usage && findingCount > 0 ? EXIT.differs : code;
@@ -100,14 +100,14 @@ const applyCommand = defineCommand({
     assertValidDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
     const session = baseSession.withReason(subjectToReason(subject));
-    const parsedFiles = checkFiles(
+    const parsedFiles = checkEstateFolder(
       folder,
-      await readCommit(folder, commit),
+      await readFolderAtCommit(folder, commit),
       `the commit ${commit.slice(0, 12)} of ${folder}`,
     );
     if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
     if (parsedFiles.settings?.repository === undefined)
-      throw refusalError(
+      throw usageErrorWithoutHelp(
         `${SETTINGS_FILE} names no repository; create one with "colonnade repository create", and pull with --repository`,
       );
     await warnAboutUncommittedEdits(session, folder);
@@ -123,7 +123,7 @@ const applyCommand = defineCommand({
     const files = await checkSuspectedSecrets(session, parsedFiles);
     if (files.problems.length > 0) return await showRefusal(session, files, options);
 
-    const plan = await sendFiles(session, files, { commit, after });
+    const plan = await planOrApplyFiles(session, files, { commit, after });
     if (plan.problems.length > 0) return await showPlan(session, plan, files, options);
     const shouldConfirm =
       canAsk() && !options.yes && options.confirm === undefined && !session.json && countChanges(plan) > 0;
@@ -131,7 +131,7 @@ const applyCommand = defineCommand({
       await showPlan(session, plan, files, options);
       await confirm(`apply the commit ${commit.slice(0, 12)}`, false);
     }
-    const result = await sendFiles(
+    const result = await planOrApplyFiles(
       session,
       files,
       { commit, after },
@@ -160,19 +160,19 @@ function countChanges({ counts }: Plan): number {
 }
 
 /** @returns the exit code */
-function showRefusal(session: Session, files: CheckedFiles, options: DisplayOptions): Promise<number> {
+function showRefusal(session: Session, files: CheckedEstateFolder, options: DisplayOptions): Promise<number> {
   return showPlan(session, buildInvalidFilesPlan(files), files, options);
 }
 
 /** @returns the exit code */
 async function showPlan(
   { out, json }: Session,
-  plan: LocatedPlan,
-  files: CheckedFiles,
+  plan: PlanWithFileLocations,
+  files: CheckedEstateFolder,
   options: DisplayOptions,
 ): Promise<number> {
   // Markdown is posted where people without access to the estate can read it.
-  const shouldConceal = options.format === 'markdown' ? createConcealPredicate(plan, files) : undefined;
+  const shouldConceal = options.format === 'markdown' ? createSecretRowPredicate(plan, files) : undefined;
   const view = buildPlanView(plan, { values: !options['no-values'], shouldConceal });
   if (json) await out.json(toPlanJson(plan, { values: !options['no-values'] }));
   else await out.line(options.format === 'markdown' ? formatPlanMarkdown(view) : formatPlanText(view));

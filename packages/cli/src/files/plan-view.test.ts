@@ -4,8 +4,14 @@ import { stripVTControlCharacters } from 'node:util';
 import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
-import { isMapping, orderedEntries, toOrderedObject, type Value, valuesIdentical } from '@colonnade/value';
-import { buildChangeView, formatInlineChange } from '@colonnade/value/changes';
+import {
+  isMapping,
+  orderedEntries,
+  toOrderedObject,
+  type Value,
+  valuesEqualWithKeyOrder,
+} from '@colonnade/value';
+import { buildValueChangeDisplay, formatInlineChange } from '@colonnade/value/changes';
 import { valueToOutline } from '@colonnade/value/outline';
 import { formatPillarDiff, type PillarDiff } from '../resources/history.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
@@ -70,10 +76,10 @@ test('two different values never look the same, in any format', () => {
     by: 'ann',
   });
   const check = ([before = null, after = null]: Value[]) => {
-    fc.pre(!valuesIdentical(before, after));
+    fc.pre(!valuesEqualWithKeyOrder(before, after));
     const sides = { before: valueToOutline(before), after: valueToOutline(after) };
     // The console shows exactly these texts.
-    const view = buildChangeView(sides);
+    const view = buildValueChangeDisplay(sides);
     const row = {
       op: 'update',
       kind: 'pillar',

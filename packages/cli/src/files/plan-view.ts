@@ -1,16 +1,16 @@
 import { styleText } from 'node:util';
 import {
-  buildReview,
-  type EffectRow,
-  type RecordRow,
+  buildReviewSections,
+  type ChangedRecordRow,
+  type MinionEffectRow,
   type ReviewRow,
   type ReviewSection,
 } from '@colonnade/api-client/review-sections';
 import { encodeTree, formatQuantity, toTolerantSchema, zPlan } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
-  buildChangeView,
-  type ChangeSides,
+  type BeforeAfterOutlines,
+  buildValueChangeDisplay,
   type DiffLine,
   describeAffectedMinions,
   escapeName,
@@ -34,26 +34,26 @@ export type PlanView = {
 };
 
 /** A plan whose problems include file names. If the files are invalid, it contains only the problems. */
-const zLocatedPlan = zPlan.partial().extend({
+const zPlanWithFileLocations = zPlan.partial().extend({
   problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
 });
-export type LocatedPlan = z.output<typeof zLocatedPlan>;
+export type PlanWithFileLocations = z.output<typeof zPlanWithFileLocations>;
 
 /** The columns of a row, and the diff below it. */
 type Row = { cells: string[]; diff: DiffLine[] };
-type ChangeFormatter = (sides: ChangeSides, path?: string) => { text: string; diff: DiffLine[] };
+type ChangeFormatter = (sides: BeforeAfterOutlines, path?: string) => { text: string; diff: DiffLine[] };
 /** Whether to leave out the values of a pillar's row, because they may be secrets. */
-export type ConcealPredicate = (row: ChangeSides & { path: string }) => boolean;
+export type SecretRowPredicate = (row: BeforeAfterOutlines & { path: string }) => boolean;
 /** `proposal` is the ID with which its proposed secrets are revealed. */
-type ViewOptions = { values: boolean; shouldConceal?: ConcealPredicate | undefined; proposal?: string };
+type ViewOptions = { values: boolean; shouldConceal?: SecretRowPredicate | undefined; proposal?: string };
 
 const MAX_COLUMN_WIDTH = 40;
 const COLORS = { removed: 'red', added: 'green', note: 'dim', context: undefined } as const;
 const SIGNS = { create: '+', update: '~', delete: '-' } as const;
 
-export function buildPlanView(plan: LocatedPlan, options: ViewOptions): PlanView {
+export function buildPlanView(plan: PlanWithFileLocations, options: ViewOptions): PlanView {
   const { problems, counts } = plan;
-  const review = buildReview(plan);
+  const review = buildReviewSections(plan);
   const total = counts === undefined ? 0 : counts.created + counts.updated + counts.deleted;
   return {
     summary: summarizePlan(plan, total),
@@ -83,7 +83,7 @@ export function formatReviewSections(
     if (!values) return { text: '', diff: [] };
     if (path !== undefined && shouldConceal?.({ ...sides, path }))
       return { text: '(not shown: looks like a secret)', diff: [] };
-    const view = buildChangeView(sides);
+    const view = buildValueChangeDisplay(sides);
     return { text: formatInlineChange(view), diff: view.inline === undefined ? view.lines : [] };
   };
   const diffs = new Set<string>();
@@ -114,7 +114,7 @@ export function formatReviewSections(
 }
 
 function formatRecordRow(
-  { change: { op, kind, scope, path, secret }, sides }: RecordRow,
+  { change: { op, kind, scope, path, secret }, sides }: ChangedRecordRow,
   formatSides: ChangeFormatter,
 ): Row {
   const { text, diff } = formatSides(sides, kind === 'pillar' ? path : undefined);
@@ -126,7 +126,7 @@ function formatRecordRow(
 }
 
 function formatEffectRow(
-  { path, env, affected, sides, remark }: EffectRow,
+  { path, env, affected, sides, remark }: MinionEffectRow,
   formatSides: ChangeFormatter,
 ): Row {
   const location = `${escapeName(path)}${env === undefined ? '' : ` (in ${escapeName(env)})`}`;
@@ -142,7 +142,7 @@ function formatEffectRow(
 }
 
 function summarizePlan(
-  { problems, problems_more: omittedCount = 0, counts, effects }: LocatedPlan,
+  { problems, problems_more: omittedCount = 0, counts, effects }: PlanWithFileLocations,
   total: number,
 ): string {
   if (problems.length > 0)
@@ -163,8 +163,8 @@ function alignRows(rows: readonly Row[]): (string | DiffLine)[] {
 }
 
 /** The API's response, with a file and line added to each problem. */
-export function toPlanJson(plan: LocatedPlan, { values }: { values: boolean }): Value {
-  const stripHiddenValues = <R extends ChangeSides>(rows: R[]) =>
+export function toPlanJson(plan: PlanWithFileLocations, { values }: { values: boolean }): Value {
+  const stripHiddenValues = <R extends BeforeAfterOutlines>(rows: R[]) =>
     values ? rows : rows.map(({ before: _, after: __, ...row }) => row);
   const { changes, effects } = plan;
   const visiblePlan = {
@@ -172,7 +172,7 @@ export function toPlanJson(plan: LocatedPlan, { values }: { values: boolean }): 
     changes: changes && stripHiddenValues(changes),
     effects: effects && { ...effects, changes: stripHiddenValues(effects.changes) },
   };
-  return encodeTree(toTolerantSchema(zLocatedPlan), visiblePlan);
+  return encodeTree(toTolerantSchema(zPlanWithFileLocations), visiblePlan);
 }
 
 export function formatPlanText({ summary, warning, sections, digest }: PlanView): string {

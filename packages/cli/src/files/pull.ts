@@ -1,28 +1,28 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { ColonnadeError, type FileRecord, formatQuantity } from '@colonnade/contracts';
+import { ColonnadeError, type EstateFileRecord, formatQuantity } from '@colonnade/contracts';
 import {
-  computePull,
+  computePullFileChanges,
   type EstateFolder,
   type FileProblem,
-  PARTIAL_FILE,
+  PARTIAL_ESTATE_MARKER_FILE,
   readEstateFolder,
   SETTINGS_FILE,
   wouldOverwriteEdits,
 } from '@colonnade/estate-files';
 import { fromPlain, valueToYaml } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refusalError } from '../errors.ts';
+import { EXIT, usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { downloadEstateRecords } from './download.ts';
-import { readCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
+import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
 import { findChangedFiles } from './git.ts';
 import {
-  createSuspectMatcher,
+  createAlreadyStoredPredicate,
   describeStoredSuspect,
   findSuspectedSecrets,
-  withExportedPlainPaths,
+  withExportedNotSecretPaths,
 } from './suspected-secrets.ts';
 
 const MAX_FILES_LISTED = 20;
@@ -55,13 +55,13 @@ export const pullCommand = defineCommand({
     const { settings } = files;
     const repository = options.repository ?? settings?.repository;
     if (repository !== (settings?.repository ?? repository))
-      throw refusalError(
+      throw usageErrorWithoutHelp(
         `${folder} belongs to the repository ${settings?.repository}; pull ${repository} into another folder`,
       );
 
     const { head, records } = await downloadEstateRecords(session, repository, settings?.seen);
     if (await reportSuspectedSecrets(session, folder, records, files)) return EXIT.refused;
-    const pulled = computePull(texts, files, records, {
+    const pulled = computePullFileChanges(texts, files, records, {
       repository,
       seen: head.seen,
       drifted: head.drifted === true,
@@ -76,8 +76,8 @@ export const pullCommand = defineCommand({
         options.yes,
       );
     const isPartial = await ownsPartialEstate(session, repository);
-    if (isPartial !== existsSync(path.join(folder, PARTIAL_FILE)))
-      pulled.texts.set(PARTIAL_FILE, isPartial ? PARTIAL_TEXT : undefined);
+    if (isPartial !== existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
+      pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, isPartial ? PARTIAL_TEXT : undefined);
     writeFolderTexts(folder, pulled.texts);
     await printPullSummary(session, folder, pulled.texts, head.seen);
     return EXIT.ok;
@@ -114,12 +114,12 @@ async function refusePull(
 async function reportSuspectedSecrets(
   session: Session,
   folder: string,
-  records: readonly FileRecord[],
+  records: readonly EstateFileRecord[],
   files: EstateFolder,
 ) {
   const { out, json } = session;
-  const settings = withExportedPlainPaths(files.settings, records);
-  const isInFiles = createSuspectMatcher(files.records.map(({ record }) => record));
+  const settings = withExportedNotSecretPaths(files.settings, records);
+  const isInFiles = createAlreadyStoredPredicate(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
     records.flatMap((record) => findSuspectedSecrets(record, settings)),
     (suspect) => (suspect.secretKeyPath === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
@@ -177,7 +177,7 @@ async function protectUnappliedEdits(
     );
   const atRisk = [...new Set(changed).intersection(new Set(edited))];
   if (atRisk.length === 0) return;
-  const committed = (await readCommit(folder, applied.commit)).texts;
+  const committed = (await readFolderAtCommit(folder, applied.commit)).texts;
   const getVersions = (file: string) => [committed.get(file), texts.get(file), pulled.get(file)] as const;
   const differing = atRisk.filter((file) => wouldOverwriteEdits(file, getVersions(file)));
   if (differing.length === 0) return;

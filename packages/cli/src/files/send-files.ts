@@ -5,13 +5,13 @@ import {
   BULK_MEDIA_TYPES,
   ColonnadeError,
   decodeTree,
+  type EstateFileRecord,
   encodeOrdered,
-  type FileRecord,
   type FilesHeader,
   LIMITS,
   type Plan,
   toTolerantSchema,
-  zFileRecord,
+  zEstateFileRecord,
   zPlan,
 } from '@colonnade/contracts';
 import {
@@ -21,29 +21,29 @@ import {
   SETTINGS_FILE,
 } from '@colonnade/estate-files';
 import { parsePath } from '@colonnade/value/outline';
-import { refusalError } from '../errors.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
 import { downloadEstateRecords } from './download.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
 import { filterRelevantNotes } from './notes.ts';
-import type { LocatedPlan } from './plan-view.ts';
+import type { PlanWithFileLocations } from './plan-view.ts';
 import {
-  createSuspectMatcher,
+  createAlreadyStoredPredicate,
   describeDriftedSuspect,
   describeNewSuspect,
+  describePlainValueReplacingSecret,
   describeStoredSuspect,
-  describeUnsealedValue,
   findSuspectedSecrets,
   replacesSecret,
   type SuspectedSecret,
-  withExportedPlainPaths,
+  withExportedNotSecretPaths,
 } from './suspected-secrets.ts';
-import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
+import { listSecretToPlainNotes, listSecretToPlainProblems } from './unsealed.ts';
 
 /** A folder's files after all the checks that can run without a server. */
-export type CheckedFiles = EstateFolder & {
+export type CheckedEstateFolder = EstateFolder & {
   folder: string;
   /** Set if the problems may be due to changes made by hand, rather than to the files. */
   hasDrifted?: boolean;
@@ -56,31 +56,35 @@ const LINES_PER_CHUNK = 500;
  * @param label how messages refer to the folder, possibly with a commit
  * @throws ColonnadeError `misconfigured` if the folder doesn't contain an estate
  */
-export function checkFiles(folder: string, { texts, problems }: FolderTexts, label = folder): CheckedFiles {
+export function checkEstateFolder(
+  folder: string,
+  { texts, problems }: FolderTexts,
+  label = folder,
+): CheckedEstateFolder {
   if (!texts.has(SETTINGS_FILE) && !problems.some(({ file }) => file === SETTINGS_FILE)) {
     const inner = findEstateInside(folder);
     const advice =
       inner === undefined
         ? `"colonnade pull ${folder}" writes the files of an estate`
         : `did you mean ${inner}?`;
-    throw refusalError(`${label} has no ${SETTINGS_FILE}; ${advice}`);
+    throw usageErrorWithoutHelp(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
   const files = readEstateFolder(texts);
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
   // from being wiped.
   if (texts.size === 1 && problems.length === 0)
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `${label} has no files besides ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
     );
   const allProblems = [...problems, ...files.problems];
   if (allProblems.length === 0 && files.records.length >= LIMITS.importRecords)
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `${label} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
     );
   const records = files.records.map(({ record }) => record);
   return {
     ...files,
-    settings: withExportedPlainPaths(files.settings, records),
+    settings: withExportedNotSecretPaths(files.settings, records),
     folder,
     problems: allProblems,
   };
@@ -96,17 +100,20 @@ function findEstateInside(folder: string): string | undefined {
  * Adds a problem for each new or changed plain value that looks like a secret, and a note for each one that is already
  * stored. The comparison is made here, so that a new value never leaves this machine.
  */
-export async function checkSuspectedSecrets(session: Session, files: CheckedFiles): Promise<CheckedFiles> {
+export async function checkSuspectedSecrets(
+  session: Session,
+  files: CheckedEstateFolder,
+): Promise<CheckedEstateFolder> {
   const { records, settings, notes } = files;
   const suspects = records.flatMap(({ record, file, findLine }) =>
     findSuspectedSecrets(record, settings).map((suspect) => ({ suspect, record, file, line: findLine })),
   );
   if (suspects.length === 0) return files;
   const stored = await downloadEstateRecords(session, settings?.repository, settings?.seen);
-  const isStored = createSuspectMatcher(stored.records);
+  const isStored = createAlreadyStoredPredicate(stored.records);
   const report = (
     alreadyStored: boolean,
-    describe: (suspect: SuspectedSecret, record: FileRecord) => string,
+    describe: (suspect: SuspectedSecret, record: EstateFileRecord) => string,
   ): FileProblem[] => {
     const matches = suspects.filter(({ suspect }) => isStored(suspect) === alreadyStored);
     const byLocation = new Map(matches.map((match) => [`${match.file} ${match.suspect.path}`, match]));
@@ -116,9 +123,9 @@ export async function checkSuspectedSecrets(session: Session, files: CheckedFile
       reason: describe(suspect, record),
     }));
   };
-  const describeRefused = (suspect: SuspectedSecret, record: FileRecord) =>
+  const describeRefused = (suspect: SuspectedSecret, record: EstateFileRecord) =>
     replacesSecret(stored.records, record, suspect)
-      ? describeUnsealedValue(suspect)
+      ? describePlainValueReplacingSecret(suspect)
       : describeNewSuspect(suspect);
   const hasDrifted = stored.head.drifted === true && settings?.seen !== undefined;
   return {
@@ -130,7 +137,11 @@ export async function checkSuspectedSecrets(session: Session, files: CheckedFile
 }
 
 /** Presents the errors in invalid files as a plan, without contacting the server. */
-export function buildInvalidFilesPlan({ folder, problems, hasDrifted }: CheckedFiles): LocatedPlan {
+export function buildInvalidFilesPlan({
+  folder,
+  problems,
+  hasDrifted,
+}: CheckedEstateFolder): PlanWithFileLocations {
   return {
     problems: problems.slice(0, MAX_PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
       code: hasDrifted ? 'drift' : 'invalid',
@@ -145,7 +156,7 @@ export function buildInvalidFilesPlan({ folder, problems, hasDrifted }: CheckedF
 /** Returns the repository's last applied commit, or undefined if there is none or the files have no repository. */
 export async function fetchAppliedCommit(
   session: Session,
-  { settings }: CheckedFiles,
+  { settings }: CheckedEstateFolder,
 ): Promise<string | undefined> {
   const id = settings?.repository;
   return id === undefined
@@ -179,12 +190,12 @@ export async function requireHeadDescendsFrom(
 }
 
 /** Sends the files for a plan or an apply, and maps each problem back to its file and line. */
-export async function sendFiles(
+export async function planOrApplyFiles(
   session: Session,
-  files: CheckedFiles,
+  files: CheckedEstateFolder,
   { check, ...commits }: Pick<FilesHeader, 'commit' | 'after'> & { check?: boolean },
   apply?: { confirm: string | undefined },
-): Promise<LocatedPlan & Plan> {
+): Promise<PlanWithFileLocations & Plan> {
   using progress = createProgress();
   progress.update(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
   const body = Readable.toWeb(
@@ -206,16 +217,20 @@ export async function sendFiles(
   const notes = filterRelevantNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
   );
-  const unsealed = apply === undefined ? listUnsealedProblems(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
+  const unsealed =
+    apply === undefined ? listSecretToPlainProblems(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
   return {
     ...plan,
     problems: [...unsealed, ...problems],
-    notes: [...plan.notes, ...[...listUnsealedNotes(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN)],
+    notes: [
+      ...plan.notes,
+      ...[...listSecretToPlainNotes(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN),
+    ],
   };
 }
 
 function* encodeRecordLines(
-  { settings = {}, records }: CheckedFiles,
+  { settings = {}, records }: CheckedEstateFolder,
   commits: Pick<FilesHeader, 'commit' | 'after'>,
 ): Generator<Buffer> {
   const { repository, seen = 0, max_deletions, drop_generated, moved } = settings;
@@ -234,7 +249,7 @@ function* encodeRecordLines(
     yield Buffer.from(
       allRecords
         .slice(offset, offset + LINES_PER_CHUNK)
-        .map((record) => `${encodeOrdered(zFileRecord, record)}\n`)
+        .map((record) => `${encodeOrdered(zEstateFileRecord, record)}\n`)
         .join(''),
     );
 }

@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type FileRecord, SECRET_MASK } from '@colonnade/contracts';
+import { type EstateFileRecord, SECRET_MASK } from '@colonnade/contracts';
 import { readEstateFolder } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { createMarker } from '@colonnade/value/outline';
 import { looksSecret } from '../host/secret-guess.ts';
-import { createConcealPredicate } from './conceal.ts';
+import { createSecretRowPredicate } from './conceal.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView } from './plan-view.ts';
 import {
-  createSuspectMatcher,
+  createAlreadyStoredPredicate,
   findSuspectedSecrets,
   replacesSecret,
-  withExportedPlainPaths,
+  withExportedNotSecretPaths,
 } from './suspected-secrets.ts';
-import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
+import { listSecretToPlainNotes, listSecretToPlainProblems } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
-  ({ kind: 'pillar', name, form: fromPlain(value) }) as FileRecord;
+  ({ kind: 'pillar', name, form: fromPlain(value) }) as EstateFileRecord;
 const findSuspectPaths = (name: string, value: object, not_secret: string[] = []) =>
   findSuspectedSecrets(pillar(name, value), { not_secret }).map(({ path, secretKeyPath }) => [
     path,
@@ -73,7 +73,9 @@ test('the values that an export was told to leave plain are not asked about agai
   const findRemaining = (id: string) =>
     findSuspectedSecrets(
       db,
-      withExportedPlainPaths({}, [{ ...plainPathsPillar, scope: { kind: 'collection', id } } as FileRecord]),
+      withExportedNotSecretPaths({}, [
+        { ...plainPathsPillar, scope: { kind: 'collection', id } } as EstateFileRecord,
+      ]),
     ).map(({ path }) => path);
   assert.deepEqual(findRemaining('m1.00-plain'), ['db:token']);
   assert.equal(findRemaining('web').length, 4);
@@ -82,7 +84,7 @@ test('the values that an export was told to leave plain are not asked about agai
 test('a remembered position in a list covers no other value', () => {
   const plainPathsPillar = pillar('colonnade_plain', ['db:0']);
   const scope = { kind: 'collection', id: 'm1.00-plain' };
-  const settings = withExportedPlainPaths({}, [{ ...plainPathsPillar, scope } as FileRecord]);
+  const settings = withExportedNotSecretPaths({}, [{ ...plainPathsPillar, scope } as EstateFileRecord]);
   const findRemaining = (value: object) =>
     findSuspectedSecrets(pillar('db', value), settings).map(({ text }) => text);
   assert.deepEqual(findRemaining([{ password: 'a' }, { password: 'b' }]), ['b']);
@@ -90,7 +92,7 @@ test('a remembered position in a list covers no other value', () => {
 });
 
 test('a value counts as stored only with the same path and text', () => {
-  const isStored = createSuspectMatcher([pillar('db', { passwords: ['one'], token: 'two' })]);
+  const isStored = createAlreadyStoredPredicate([pillar('db', { passwords: ['one'], token: 'two' })]);
   const edited = pillar('db', { passwords: ['new', 'one'], token: 'one' });
   assert.deepEqual(findSuspectedSecrets(edited, {}).map(isStored), [false, true, false]);
 });
@@ -120,7 +122,7 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
   const records = [
     { record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', findLine: () => 1 },
   ];
-  const shouldConceal = createConcealPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
+  const shouldConceal = createSecretRowPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
   const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
   assert.equal(markdown.match(/not shown: looks like a secret/gu)?.length, 4);
@@ -153,32 +155,32 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     },
   };
   const files = buildShopFiles('root: hunter-1');
-  const problems = listUnsealedProblems(plan, files);
+  const problems = listSecretToPlainProblems(plan, files);
   assert.deepEqual(
     problems.map(({ code, file, line }) => [code, file, line]),
     [['generated', 'estate/collections/shop.yaml', 4]],
   );
-  const shouldConceal = createConcealPredicate(plan, files);
+  const shouldConceal = createSecretRowPredicate(plan, files);
   const markdown = formatPlanMarkdown(buildPlanView({ ...plan, problems }, { values: true, shouldConceal }));
   assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
-  assert.deepEqual(listUnsealedProblems(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
+  assert.deepEqual(listSecretToPlainProblems(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
   const droppingFiles = { ...files, settings: { drop_generated: ['db:root'] } };
-  assert.deepEqual(listUnsealedProblems(plan, droppingFiles), []);
-  assert.deepEqual(listUnsealedNotes(plan, files), []);
+  assert.deepEqual(listSecretToPlainProblems(plan, droppingFiles), []);
+  assert.deepEqual(listSecretToPlainNotes(plan, files), []);
   for (const allowingFiles of [droppingFiles, { ...files, settings: { not_secret: ['db:root'] } }])
     assert.match(
-      listUnsealedNotes(plan, allowingFiles).join(),
+      listSecretToPlainNotes(plan, allowingFiles).join(),
       /^db:root in collection shop .* will be stored unencrypted/u,
     );
   const allowedView = buildPlanView(plan, {
     values: true,
-    shouldConceal: createConcealPredicate(plan, droppingFiles),
+    shouldConceal: createSecretRowPredicate(plan, droppingFiles),
   });
   assert.doesNotMatch(formatPlanMarkdown(allowedView), /hunter/u);
   assert.deepEqual(
-    listUnsealedProblems({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files),
+    listSecretToPlainProblems({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files),
     [],
   );
 });
@@ -189,7 +191,7 @@ test('a stored secret can be made public with a warning, unless the new value lo
     const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
     const plan = { problems: [], changes: [{ ...change, path: 'db:login', before, after }] };
     const files = buildShopFiles(`login: ${after}`);
-    return [listUnsealedProblems(plan, files).length, listUnsealedNotes(plan, files).length];
+    return [listSecretToPlainProblems(plan, files).length, listSecretToPlainNotes(plan, files).length];
   };
   assert.deepEqual(checkReplacement('shop'), [0, 1]);
   assert.deepEqual(checkReplacement('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);

@@ -1,4 +1,9 @@
-import { type FileRecord, formatFileScope, MERGE_OPTIONS_PILLAR, matchesGlob } from '@colonnade/contracts';
+import {
+  type EstateFileRecord,
+  formatFileScope,
+  MERGE_OPTIONS_PILLAR,
+  matchesGlob,
+} from '@colonnade/contracts';
 import { type FolderSettings, SETTINGS_FILE } from '@colonnade/estate-files';
 import type { Value } from '@colonnade/value';
 import { findField, formatReference, getMarkerTag } from '@colonnade/value/outline';
@@ -19,7 +24,7 @@ const SECRET_KEY_PATTERN = /passw|passphrase|secret|token|(?:^|[^a-z]|api|privat
 
 /** Finds the plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */
 export function findSuspectedSecrets(
-  record: FileRecord,
+  record: EstateFileRecord,
   settings: FolderSettings | undefined,
 ): SuspectedSecret[] {
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
@@ -37,9 +42,9 @@ export function findSuspectedSecrets(
 }
 
 /** Adds the paths that `plain=` of `colonnade.export` has stored, so that nobody has to list them again. */
-export function withExportedPlainPaths(
+export function withExportedNotSecretPaths(
   settings: FolderSettings | undefined,
-  records: readonly FileRecord[],
+  records: readonly EstateFileRecord[],
 ): FolderSettings | undefined {
   const globs = records.flatMap((record) => {
     if (record.kind !== 'pillar' || record.name !== 'colonnade_plain' || !Array.isArray(record.form))
@@ -57,7 +62,9 @@ export function isListedAsNotSecret(path: string, settings: FolderSettings | und
 }
 
 /** Creates a test for whether the records already hold a suspect at its path, in any scope. */
-export function createSuspectMatcher(records: readonly FileRecord[]): (suspect: SuspectedSecret) => boolean {
+export function createAlreadyStoredPredicate(
+  records: readonly EstateFileRecord[],
+): (suspect: SuspectedSecret) => boolean {
   const getKey = ({ path, text }: SuspectedSecret) => JSON.stringify([path, text]);
   const existingKeys = new Set(
     records.flatMap((record) => findSuspectedSecrets(record, undefined)).map(getKey),
@@ -73,8 +80,8 @@ export function isSecretMarker(value: Value = null): boolean {
 
 /** Whether the stored version of a pillar has a secret where the files have a suspect. */
 export function replacesSecret(
-  storedRecords: readonly FileRecord[],
-  pillar: FileRecord,
+  storedRecords: readonly EstateFileRecord[],
+  pillar: EstateFileRecord,
   { field }: SuspectedSecret,
 ): boolean {
   return storedRecords.some(
@@ -106,6 +113,6 @@ export function describeNewSuspect({ path }: SuspectedSecret): string {
 }
 
 /** The reason for refusing a plain value in the place of a stored secret. */
-export function describeUnsealedValue({ path }: Pick<SuspectedSecret, 'path'>): string {
+export function describePlainValueReplacingSecret({ path }: Pick<SuspectedSecret, 'path'>): string {
   return `${path} replaces a secret with a plain value. ${GIT_HISTORY_ADVICE}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${NOT_SECRET_ADVICE}`;
 }

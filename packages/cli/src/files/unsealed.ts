@@ -2,7 +2,7 @@ import path from 'node:path';
 import { formatFileScope, SECRET_MASK } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
 import { isMapping, orderedEntries, type Value } from '@colonnade/value';
-import type { ChangeSides } from '@colonnade/value/changes';
+import type { BeforeAfterOutlines } from '@colonnade/value/changes';
 import {
   formatReference,
   getMarkerTag,
@@ -11,15 +11,22 @@ import {
   parseReference,
 } from '@colonnade/value/outline';
 import { looksRandom } from '../host/secret-guess.ts';
-import type { LocatedPlan } from './plan-view.ts';
-import { describeUnsealedValue, isListedAsNotSecret, isSecretMarker } from './suspected-secrets.ts';
+import type { PlanWithFileLocations } from './plan-view.ts';
+import {
+  describePlainValueReplacingSecret,
+  isListedAsNotSecret,
+  isSecretMarker,
+} from './suspected-secrets.ts';
 
 // Finds plain values that take the place of a secret. Markdown leaves them out, whatever their keys.
 
 type UnsealedValue = { steps: PathStep[]; text: string };
 
 /** Lists the plain scalars that a row puts where a secret was. An effect shows that secret as a mask. */
-export function findUnsealedValues({ before, after }: ChangeSides, { masks = false } = {}): UnsealedValue[] {
+export function findPlainValuesReplacingSecrets(
+  { before, after }: BeforeAfterOutlines,
+  { masks = false } = {},
+): UnsealedValue[] {
   const visit = (
     previous: Value | undefined,
     current: Value,
@@ -49,18 +56,21 @@ type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
  * Returns a problem for each plain value that replaces a generated value, or that replaces a secret and looks like
  * another one, unless estate.yaml allows it.
  */
-export function listUnsealedProblems(plan: LocatedPlan, files: Files): LocatedPlan['problems'] {
+export function listSecretToPlainProblems(
+  plan: PlanWithFileLocations,
+  files: Files,
+): PlanWithFileLocations['problems'] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => !isAllowed)
     .map(({ code, location, field }) => ({
       code,
       ...location,
-      detail: describeUnsealedValue({ path: field }),
+      detail: describePlainValueReplacingSecret({ path: field }),
     }));
 }
 
 /** Returns a note for each other plain value that replaces a secret. */
-export function listUnsealedNotes(plan: LocatedPlan, files: Files): string[] {
+export function listSecretToPlainNotes(plan: PlanWithFileLocations, files: Files): string[] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => isAllowed)
     .map(
@@ -70,11 +80,14 @@ export function listUnsealedNotes(plan: LocatedPlan, files: Files): string[] {
 }
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
-function listUnsealed({ changes = [], problems }: LocatedPlan, { folder, records, settings }: Files) {
+function listUnsealed(
+  { changes = [], problems }: PlanWithFileLocations,
+  { folder, records, settings }: Files,
+) {
   // The value may have been sealed since the last pull, and then the advice is to pull.
   if (problems.some(({ code }) => code === 'drift')) return [];
   return changes.flatMap((row) => {
-    const unsealedValues = row.kind === 'pillar' ? findUnsealedValues(row) : [];
+    const unsealedValues = row.kind === 'pillar' ? findPlainValuesReplacingSecrets(row) : [];
     if (unsealedValues.length === 0) return [];
     const { name, keys } = parseReference(row.path);
     // The server refuses to drop a generated value too, and that refusal has its own exit code.

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { compilePolicy, type LoadedPolicy, loadPolicy } from '@colonnade/audit/policy';
 import {
   createPolicyFilter,
-  type EventFilter,
+  type EventLevelFilter,
   type ParsedEvent,
   parseAuditMessage,
   readRawLines,
@@ -29,7 +29,7 @@ export async function readAuditPolicy(file: string): Promise<LoadedPolicy> {
 export async function readPolicyFilter(
   file: string | undefined,
   warn: (text: string) => void,
-): Promise<EventFilter | undefined> {
+): Promise<EventLevelFilter | undefined> {
   if (file === undefined) return undefined;
   const { policy, warnings } = await readAuditPolicy(file);
   for (const warning of warnings) warn(`audit policy ${file}: ${warning}`);

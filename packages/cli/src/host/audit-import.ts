@@ -4,26 +4,31 @@ import {
   createEventMatcher,
   type FindEventsOptions,
   findEvents,
-  listReadableLogParts,
+  listReadableLogSegments,
   type ParsedEvent,
   readRawLines,
 } from '@colonnade/audit-log';
 import {
-  createListSender,
+  createEventListSender,
   createReloadingWebhookClient,
   createThrottle,
+  type EventListSender,
   type ReloadingWebhookClient,
-  type SendList,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, EXIT, usageError } from '../errors.ts';
-import { parseOptionalSeconds, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { parseOptionalSeconds, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress, type Output } from '../terminal/output.ts';
 import { type LoggedEvent, readEventFiles, readPolicyFilter, requireJsonLines } from './audit-files.ts';
-import { describeSkippedLines, LOG_OPTION, parseAuditQuery, resolveAuditLogPath } from './audit-log.ts';
+import {
+  AUDIT_LOG_FILE_OPTION,
+  describeSkippedLines,
+  parseAuditQuery,
+  resolveAuditLogPath,
+} from './audit-log.ts';
 
 const BATCH_LIMITS = { events: 200, bytes: 4 * 1024 * 1024 };
 const MAX_ATTEMPTS = 5;
@@ -48,12 +53,12 @@ export const auditImportCommand = defineCommand({
     'Run this on the audit-sink host. It matches events by audit ID, stage and request time, sends the missing ones to audit-sink, and waits until they appear in the log. It is safe to repeat. Exits with 8 if events are still missing or lines are unreadable.',
   args: { file: { help: 'a file written to --audit-log-path, plain or .gz', repeat: true } },
   options: {
-    ...LOG_OPTION,
+    ...AUDIT_LOG_FILE_OPTION,
     'webhook-config': {
       value: 'FILE',
       help: 'the API server’s --audit-webhook-config-file, whose address identifies the cluster',
     },
-    ...TIME_OPTIONS,
+    ...TIME_RANGE_OPTIONS,
     policy: {
       value: 'FILE',
       help: 'the log’s policy; events it excludes do not count as missing (default: AUDIT_LOG_POLICY_FILE)',
@@ -129,7 +134,7 @@ async function requireComparableFiles({ files, log }: ImportJob): Promise<void> 
       throw usageError(`${file} is a folder or a pipe: specify the log files themselves`);
   }
   // If the log were in the legacy format, every event would appear to be missing.
-  const newest = (await listReadableLogParts(log)).at(-1)?.log ?? log;
+  const newest = (await listReadableLogSegments(log)).at(-1)?.log ?? log;
   for await (const { bytes } of readRawLines(newest)) return requireJsonLines(newest, bytes.toString('utf8'));
 }
 
@@ -211,7 +216,7 @@ async function* readMissingBatches({ files, missing, signal }: ImportJob): Async
   if (batch.length > 0) yield batch;
 }
 
-function createSender({ note }: ImportJob, webhookClient: ReloadingWebhookClient): SendList {
+function createSender({ note }: ImportJob, webhookClient: ReloadingWebhookClient): EventListSender {
   const onFailure = ({ message }: ColonnadeError, attempt: number) => {
     if (attempt >= MAX_ATTEMPTS)
       throw new ColonnadeError(
@@ -220,7 +225,7 @@ function createSender({ note }: ImportJob, webhookClient: ReloadingWebhookClient
       );
     note(`try ${attempt}: ${message}`);
   };
-  return createListSender({
+  return createEventListSender({
     post: webhookClient.post,
     throttle: createThrottle(100, 100),
     initialBackoffMs: 500,

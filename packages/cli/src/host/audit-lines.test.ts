@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ParsedEvent } from '@colonnade/audit-log';
-import { REQUEST_COLUMNS, SENTENCE_COLUMNS } from './audit-lines.ts';
+import { PIPED_AUDIT_COLUMNS, TERMINAL_AUDIT_COLUMNS } from './audit-lines.ts';
 
 const NGINX = { resource: 'pillars', namespace: 'collection:web', name: 'nginx' };
 
@@ -20,7 +20,7 @@ function buildEvent(
 }
 
 const describeEvent = (...args: Parameters<typeof buildEvent>) =>
-  SENTENCE_COLUMNS.at(-1)?.format(buildEvent(...args));
+  TERMINAL_AUDIT_COLUMNS.at(-1)?.format(buildEvent(...args));
 
 test('a terminal says what became of a write', () => {
   for (const [code, notes, expected] of [
@@ -89,7 +89,7 @@ test('a pipe and CSV get the plain verb, object and result, which scripts compar
   const notes = { result: 'applied', author: 'ed', 'part-of': 'a1' };
   const event = buildEvent('update', NGINX, 200, notes, '/proposals/p1/apply');
   assert.deepEqual(
-    REQUEST_COLUMNS.slice(2).map(({ format }) => format(event)),
+    PIPED_AUDIT_COLUMNS.slice(2).map(({ format }) => format(event)),
     ['update', 'pillars/collection:web/nginx', '200 by /proposals/p1/apply', 'a1'],
   );
 });

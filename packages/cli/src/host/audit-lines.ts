@@ -1,6 +1,6 @@
 import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import { getEventNotes, getEventOutcome, type ParsedEvent, summarizeEvent } from '@colonnade/audit-log';
-import { AUDIT_DRY_RUN, AUDIT_MINION, AUDIT_PART_OF } from '@colonnade/contracts';
+import { DRY_RUN_ANNOTATION, MINION_ANNOTATION, PARENT_REQUEST_ANNOTATION } from '@colonnade/contracts';
 import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';
@@ -25,13 +25,13 @@ function formatObject({ objectRef, requestURI }: ParsedEvent): string {
 /** Whether an import was a dry run. In records from earlier releases, only the URI shows this. */
 function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
   return (
-    asRecord(annotations)[AUDIT_DRY_RUN] === 'true' ||
+    asRecord(annotations)[DRY_RUN_ANNOTATION] === 'true' ||
     /^\/import\?(?:[^#]*&)?dry_run=true(?:&|$)/u.test(String(requestURI))
   );
 }
 
 function formatObjectWithMinion(event: ParsedEvent): string {
-  return [formatObject(event), asRecord(event.annotations)[AUDIT_MINION]].filter(Boolean).join(' of ');
+  return [formatObject(event), asRecord(event.annotations)[MINION_ANNOTATION]].filter(Boolean).join(' of ');
 }
 
 function describeEvent(event: ParsedEvent): string {
@@ -39,7 +39,8 @@ function describeEvent(event: ParsedEvent): string {
   const sentence = formatAuditAction(
     isDryRun(event) && entry.kind === 'change' ? { ...entry, kind: 'read' } : entry,
   );
-  const isPart = AUDIT_PART_OF in asRecord(event.annotations) && entry.outcome?.result !== 'applied';
+  const isPart =
+    PARENT_REQUEST_ANNOTATION in asRecord(event.annotations) && entry.outcome?.result !== 'applied';
   return isPart ? `${sentence}, as part of ${getRequestPath(event)}` : sentence;
 }
 
@@ -52,7 +53,7 @@ function formatStatus({ annotations, responseStatus }: ParsedEvent): string {
 function formatResult(event: ParsedEvent): string {
   const { code, reason } = asRecord(event.responseStatus);
   const annotations = asRecord(event.annotations);
-  if (AUDIT_PART_OF in annotations) return `${code} by ${getRequestPath(event)}`;
+  if (PARENT_REQUEST_ANNOTATION in annotations) return `${code} by ${getRequestPath(event)}`;
   if ('colonnade/aborted' in annotations) return 'aborted';
   return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
 }
@@ -76,11 +77,11 @@ const TIME: Column<ParsedEvent> = {
 const USER: Column<ParsedEvent> = { title: 'USER', format: formatUser };
 const AUDIT_ID: Column<ParsedEvent> = {
   title: 'AUDIT ID',
-  format: ({ annotations, auditID }) => String(asRecord(annotations)[AUDIT_PART_OF] ?? auditID),
+  format: ({ annotations, auditID }) => String(asRecord(annotations)[PARENT_REQUEST_ANNOTATION] ?? auditID),
 };
 
 /** The table for a pipe and for CSV. Scripts compare its cells. */
-export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
+export const PIPED_AUDIT_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
   { title: 'VERB', format: ({ verb }) => String(verb) },
@@ -90,7 +91,7 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
 ];
 
 /** The table for a terminal. */
-export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
+export const TERMINAL_AUDIT_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
   { title: 'STATUS', format: formatStatus },

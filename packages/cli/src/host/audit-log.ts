@@ -3,21 +3,21 @@ import {
   createEventMatcher,
   findEvents,
   followLog,
-  listReadableLogParts,
+  listReadableLogSegments,
   type ParsedEvent,
   parseAuditEvent,
   type SkippedLines,
 } from '@colonnade/audit-log';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import {
   isWrite,
   keepLastStages,
+  PIPED_AUDIT_COLUMNS,
   printAuditStage,
-  REQUEST_COLUMNS,
-  SENTENCE_COLUMNS,
+  TERMINAL_AUDIT_COLUMNS,
 } from './audit-lines.ts';
 
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
@@ -29,10 +29,10 @@ export const QUERY_OPTIONS = {
   name: { value: 'NAME', orArgument: true, help: 'only the object with this name' },
   cluster: { value: 'NAME', help: 'only records from this Kubernetes cluster' },
   'audit-id': { value: 'ID', help: 'only the request with this Audit-ID' },
-  ...TIME_OPTIONS,
+  ...TIME_RANGE_OPTIONS,
 } satisfies Record<string, OptionSpec>;
 
-export const LOG_OPTION = {
+export const AUDIT_LOG_FILE_OPTION = {
   log: { value: 'FILE', help: 'the audit log (default: COLONNADE_AUDIT_LOG)' },
 } satisfies Record<string, OptionSpec>;
 
@@ -46,7 +46,7 @@ export const auditFindCommand = defineCommand({
   details:
     'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. Lines that are not in the journal are skipped, and the exit code is 8. With --since, older lines are not checked, so only "audit verify" proves that the whole log is intact.',
   options: {
-    ...LOG_OPTION,
+    ...AUDIT_LOG_FILE_OPTION,
     ...QUERY_OPTIONS,
     writes: { help: 'only changes: no reads, dry runs or refused requests' },
     table: { help: 'print the table in a pipe too, as --writes and --csv do' },
@@ -67,7 +67,7 @@ export const auditFindCommand = defineCommand({
     const query = parseAuditQuery(options, Date.now());
     const records = findEvents(resolveAuditLogPath(options, env), query, { onSkipped });
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
-    const table = out.table(isHumanReadable ? SENTENCE_COLUMNS : REQUEST_COLUMNS);
+    const table = out.table(isHumanReadable ? TERMINAL_AUDIT_COLUMNS : PIPED_AUDIT_COLUMNS);
     const rows: ParsedEvent[] = [];
     try {
       for await (const { file, line, event } of isTable || options.writes
@@ -94,7 +94,7 @@ export const auditTailCommand = defineCommand({
   summary: 'show the last records of the audit log, then new ones',
   details: 'Follows the log across rotations until you press Ctrl-C. --json prints the records unchanged.',
   options: {
-    ...LOG_OPTION,
+    ...AUDIT_LOG_FILE_OPTION,
     ...QUERY_OPTIONS,
     lines: { value: 'N', help: 'number of earlier records to show first (default: 10)' },
     once: { help: 'exit instead of waiting for more' },
@@ -119,7 +119,7 @@ export const auditTailCommand = defineCommand({
       matches: (line: string) => parseIfMatching(line) !== undefined,
     };
     const log = resolveAuditLogPath(options, env);
-    await listReadableLogParts(log);
+    await listReadableLogSegments(log);
     for await (const line of followLog(log, settings)) {
       const event = parseIfMatching(line);
       if (event !== undefined) await (json ? out.line(line) : printAuditStage(out, event));

@@ -9,7 +9,7 @@ import {
 import { type ParsedEvent, toAuditAttributes } from '@colonnade/audit-log';
 import { AUDIT_API_GROUP, AUDIT_STAGES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
-import { defineCommand, type Options } from '../command.ts';
+import { defineCommand, type ParsedOptions } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { createProgress } from '../terminal/output.ts';
 import { readAuditPolicy, readEventFiles } from './audit-files.ts';
@@ -144,7 +144,7 @@ function toPolicyAttributes(event: ParsedEvent): AuditAttributes {
   return isNameFromBody ? { ...request, name: '' } : request;
 }
 
-function buildRequestFromOptions(options: Options<typeof REQUEST_OPTIONS>): AuditAttributes {
+function buildRequestFromOptions(options: ParsedOptions<typeof REQUEST_OPTIONS>): AuditAttributes {
   const { verb, path, namespace = '', name = '', user = '', group: groups } = options;
   if (verb === undefined || (path === undefined) === (options.resource === undefined))
     throw usageError('specify --verb with either --resource or --path, or use --event');

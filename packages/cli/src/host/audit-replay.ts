@@ -1,13 +1,13 @@
 import {
-  applyFilter,
-  type EventFilter,
+  applyLevelFilter,
+  type EventLevelFilter,
   findEvents,
   findMissingSequences,
   type SequenceRange,
   type SkippedLines,
 } from '@colonnade/audit-log';
 import {
-  createListSender,
+  createEventListSender,
   createReloadingWebhookClient,
   createThrottle,
   type SizeLimits,
@@ -18,13 +18,13 @@ import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { fromPlain, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { describeRecord, printDescription } from '../terminal/description.ts';
+import { describeRecord, printRecordDescription } from '../terminal/description.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { readPolicyFilter } from './audit-files.ts';
 import {
+  AUDIT_LOG_FILE_OPTION,
   describeSkippedLines,
-  LOG_OPTION,
   parseAuditQuery,
   QUERY_OPTIONS,
   resolveAuditLogPath,
@@ -42,7 +42,7 @@ export const auditReplayCommand = defineCommand({
   details:
     'Resends records that the webhook missed. To fill a gap, pass the gap record’s colonnade/gap-from as --from-seq and its colonnade/gap-to as --to-seq. Records are sent in order and may arrive twice. The webhook’s policy applies. After --tries consecutive failures, the command stops and reports the last record sent.',
   options: {
-    ...LOG_OPTION,
+    ...AUDIT_LOG_FILE_OPTION,
     ...QUERY_OPTIONS,
     'from-seq': { value: 'N', help: 'the first sequence number, as shown in a gap record' },
     'to-seq': { value: 'N', help: 'the last sequence number' },
@@ -86,7 +86,7 @@ export const auditReplayCommand = defineCommand({
       too_large: 0,
       last: null as string | null,
     };
-    const sendList = createListSender({
+    const sendList = createEventListSender({
       post: webhookClient.post,
       throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
@@ -138,7 +138,10 @@ export const auditReplayCommand = defineCommand({
     else if (isHumanReadable) {
       const { sent, ...rest } = result;
       const details = describeRecord(fromPlain(rest) as ValueObject);
-      await printDescription(out, { sentences: [`Sent ${formatQuantity(sent, 'record')}`], ...details });
+      await printRecordDescription(out, {
+        sentences: [`Sent ${formatQuantity(sent, 'record')}`],
+        ...details,
+      });
     } else
       await out.fields(Object.entries(result).map(([name, value]) => [name, String(value ?? '-')] as const));
     return result.refused + result.too_large + missing.length === 0 && !hasSkipped ? EXIT.ok : EXIT.differs;
@@ -166,7 +169,7 @@ function parseSequenceRange(
 type RecordSelection = {
   query: ReturnType<typeof parseAuditQuery>;
   range: SequenceRange | undefined;
-  filter: EventFilter | undefined;
+  filter: EventLevelFilter | undefined;
   onSkipped: (skipped: SkippedLines) => void;
 };
 
@@ -181,7 +184,7 @@ async function* readBatches(
   let size = 0;
   for await (const { line, event } of findEvents(log, query, { range, onSkipped })) {
     counts.matching += 1;
-    const filtered = applyFilter({ ok: true, event, text: line, bytes: Buffer.from(line) }, filter);
+    const filtered = applyLevelFilter({ ok: true, event, text: line, bytes: Buffer.from(line) }, filter);
     if (filtered === undefined) {
       counts.filtered += 1;
       continue;

@@ -1,19 +1,24 @@
 import path from 'node:path';
-import { type ChainViolation, type LogPoint, listReadableLogParts, verifyLog } from '@colonnade/audit-log';
+import {
+  type ChainViolation,
+  listReadableLogSegments,
+  type SequenceAndTime,
+  verifyLog,
+} from '@colonnade/audit-log';
 import { type AuditAnchor, ColonnadeError } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { LOG_OPTION, resolveAuditLogPath } from './audit-log.ts';
+import { AUDIT_LOG_FILE_OPTION, resolveAuditLogPath } from './audit-log.ts';
 
 export const auditVerifyCommand = defineCommand({
   path: 'audit verify',
   summary: 'check that nobody has changed the audit log',
   details:
     'Reports the first line that was changed, removed, added or moved, as well as missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. Anchors are read from the AUDIT_ANCHORS stream as the NATS user "operator". Without them, a completely rewritten log cannot be detected. Exits with 0 if the log is intact, 8 if it is not, or 3 if there is no log.',
-  options: { ...LOG_OPTION, offline: { help: 'do not read the anchors from NATS' } },
+  options: { ...AUDIT_LOG_FILE_OPTION, offline: { help: 'do not read the anchors from NATS' } },
   examples: [
     ['audit verify --log audit.log', 'check against the anchors in NATS'],
     ['audit verify --log audit.log --offline', 'check a copy of the log on another host'],
@@ -25,7 +30,7 @@ export const auditVerifyCommand = defineCommand({
     const anchors = options.offline ? undefined : await readAnchors(session);
     // Read the anchors before verifying. The log keeps growing, so it may then be ahead of the last anchor, but never
     // behind it.
-    if (anchors === undefined || anchors.length === 0) await listReadableLogParts(file);
+    if (anchors === undefined || anchors.length === 0) await listReadableLogSegments(file);
     progress.update(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
     const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
@@ -75,7 +80,7 @@ function findDeletion(
   return { file: path.basename(file), line: 0, seq: begins?.seq ?? 0, what: 'beginning_missing', detail };
 }
 
-function formatLogPoint(point: LogPoint | undefined): string {
+function formatLogPoint(point: SequenceAndTime | undefined): string {
   return point === undefined ? '-' : `sequence ${point.seq}, ${point.time}`;
 }
 

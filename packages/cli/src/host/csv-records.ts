@@ -2,9 +2,9 @@ import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import {
   asJson,
-  describeRespelling,
+  describeNormalizedScalar,
   findMarkerTags,
-  isPlainText,
+  isClearlyNotJson,
   parseUserInput,
   type Value,
   ValueError,
@@ -212,7 +212,7 @@ function parseCellValue(cell: string, type: string, isSecret: boolean, warn: War
   const ambiguityError = (reason: string) =>
     invalidValueError(`value: ${reason}; to keep it as is, put "text" in a "type" column`);
   if (cell === '') throw ambiguityError('is empty');
-  if (type === '' && (isSecret || isPlainText(cell))) {
+  if (type === '' && (isSecret || isClearlyNotJson(cell))) {
     if (!cell.includes('\n') && cell !== cell.trim()) throw ambiguityError('begins or ends with a space');
     const [, reason] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (reason !== undefined) throw ambiguityError(reason);
@@ -229,7 +229,7 @@ function parseCellValue(cell: string, type: string, isSecret: boolean, warn: War
     const { value, respellings } = parseUserInput(cell, asJson);
     if (type === '' && typeof value === 'number' && respellings.length > 0)
       throw ambiguityError('would be spelled differently as a number, as 1.10 becomes 1.1');
-    for (const respelling of respellings) warn(describeRespelling(respelling, isSecret));
+    for (const respelling of respellings) warn(describeNormalizedScalar(respelling, isSecret));
     return value;
   } catch (error) {
     throw error instanceof ValueError ? ambiguityError(`is not valid JSON: ${error.message}`) : error;

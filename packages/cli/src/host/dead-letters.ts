@@ -5,7 +5,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { showEvents } from '../resources/event-lists.ts';
 import type { Session } from '../session.ts';
-import { printDescription } from '../terminal/description.ts';
+import { printRecordDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { createTable } from '../terminal/table.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
@@ -127,7 +127,7 @@ async function printLetterDetails({ out }: Session, letters: readonly ServiceLet
       number: seq > 0 ? String(seq) : undefined,
       'audit ID': audit_id,
     };
-    await printDescription(out, { fields });
+    await printRecordDescription(out, { fields });
     await out.line('');
   }
 }

@@ -6,7 +6,7 @@ import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { describeRecord, printDescription } from '../terminal/description.ts';
+import { describeRecord, printRecordDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
@@ -64,7 +64,7 @@ export const DEPLOY_COMMANDS = [
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
       const deployment = await openDeployment(session, options, { createSecrets: true });
-      const { recovered, lost, changed } = await deployment.deploy.recoverFiles(deployment.site);
+      const { recovered, lost, changed } = await deployment.deploy.recoverFilesFromHosts(deployment.site);
       session.out.note(`recovered ${formatQuantity(recovered.length, 'file')} from the hosts`);
       // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
       if (lost.length + changed.length === 0)
@@ -98,7 +98,7 @@ export const DEPLOY_COMMANDS = [
           'misconfigured',
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
-      await deploy.checkTokenRetirement(site, options.renew);
+      await deploy.checkBootstrapTokenRetirement(site, options.renew);
       const { kubernetes } = site.config;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
@@ -231,7 +231,7 @@ export const DEPLOY_COMMANDS = [
     examples: [['backup drill backups/monday', 'does not affect the running installation']],
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options);
-      await printResult(session, 'The backup passed the drill', await deploy.drillBackup(site, args.dir));
+      await printResult(session, 'The backup passed the drill', await deploy.runRestoreDrill(site, args.dir));
     },
   }),
   defineCommand({
@@ -268,8 +268,8 @@ export const DEPLOY_COMMANDS = [
     args: { dir: { help: 'a folder written by "backup create"' } },
     examples: [['backup verify backups/monday', 'works without hosts or secrets']],
     async run(session, { args }) {
-      const { verifyBackup } = await import('@colonnade/deploy');
-      const { created_at, version, files } = await verifyBackup(args.dir);
+      const { verifyBackupChecksums } = await import('@colonnade/deploy');
+      const { created_at, version, files } = await verifyBackupChecksums(args.dir);
       await printResult(session, 'The backup is intact', {
         created_at,
         version,
@@ -337,7 +337,10 @@ async function printResult(
   const fields = Object.entries(result).map(([name, value]) => [name, String(value)] as const);
   if (json) await out.json(fromPlain(result));
   else if (isHumanReadable)
-    await printDescription(out, { sentences: [sentence], ...describeRecord(Object.fromEntries(fields)) });
+    await printRecordDescription(out, {
+      sentences: [sentence],
+      ...describeRecord(Object.fromEntries(fields)),
+    });
   else await out.fields(fields);
 }
 

@@ -11,11 +11,11 @@ import {
   toJsonLines,
 } from '@colonnade/estate-files';
 import { fromPlain, isUtf16, stringifyOrdered } from '@colonnade/value';
-import { createFileErrorHandler, refusalError, usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { inferFileFormat, readTextFile } from '../terminal/input.ts';
 import { parseCsvRecords } from './csv-records.ts';
-import { reviewSecrets } from './likely-secrets.ts';
+import { promptToMarkSecrets } from './likely-secrets.ts';
 import { assertRecordCountWithinLimit, type ImportSource, openRecordFile } from './record-file.ts';
 
 export type ImportOptions = {
@@ -71,7 +71,7 @@ export async function openImportSource(
   else for (const note of notes) session.out.note(formatDiagnostic(note));
   if (problems.length > 0) return undefined;
   assertRecordCountWithinLimit(tree ?? minions ?? '', records.length);
-  await reviewSecrets(session.out, records, options, 'name them with --secret');
+  await promptToMarkSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
     open: async () => Readable.from(encodeChunks(records)),
@@ -96,7 +96,7 @@ async function openCsv(
   }
   if (records.length === 0) throw usageError(`${file} contains no records`);
   assertRecordCountWithinLimit(file, records.length);
-  await reviewSecrets(
+  await promptToMarkSecrets(
     session.out,
     records.map(({ record }) => record),
     options,
@@ -302,7 +302,7 @@ async function readText(filePath: string, maxBytes: number): Promise<string> {
       chunks.push(chunk as Buffer);
     }
     const content = Buffer.concat(chunks);
-    if (isUtf16(content)) throw refusalError(`${filePath} is UTF-16; save it as UTF-8`);
+    if (isUtf16(content)) throw usageErrorWithoutHelp(`${filePath} is UTF-16; save it as UTF-8`);
     return new TextDecoder('utf-8', { fatal: true }).decode(content);
   } catch (error) {
     if (error instanceof ColonnadeError) throw error;

@@ -20,7 +20,7 @@ const MAX_NAMES_LISTED = 20;
  * records, or seals their outlines. For scripts, dry runs and long lists, it prints a warning instead.
  * @param advice tells the user how to mark them as secrets, for the warning
  */
-export async function reviewSecrets(
+export async function promptToMarkSecrets(
   out: Pick<Output, 'note'>,
   records: readonly ImportedRecord[],
   options: { yes: boolean; 'dry-run': boolean },

@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { type Api, createApi } from '@colonnade/api-client';
+import { createTypedApiClient, type TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseApiTokenId } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -24,9 +24,9 @@ import {
 import {
   CALLBACK_PORT,
   describeSignIn,
-  fetchGitHubToken,
+  fetchGitHubActionsIdToken,
   type SignInResult,
-  signInAsJob,
+  signInAsCiJob,
   signInByBrowser,
   signInByDevice,
 } from './sign-in-flows.ts';
@@ -204,9 +204,9 @@ async function resolveApiUrl(
 }
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
-function createApiForUrl({ env, selection, signal }: Session, url: string, token: string): Api {
+function createApiForUrl({ env, selection, signal }: Session, url: string, token: string): TypedApiClient {
   const fallbackUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
-  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls });
+  return createTypedApiClient(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls });
 }
 
 type SignInOptions = { device: boolean; token: boolean } & Record<
@@ -215,15 +215,19 @@ type SignInOptions = { device: boolean; token: boolean } & Record<
 >;
 
 /** @returns undefined if the user supplies an API token instead */
-async function signIn(session: Session, api: Api, options: SignInOptions): Promise<SignInResult | undefined> {
+async function signIn(
+  session: Session,
+  api: TypedApiClient,
+  options: SignInOptions,
+): Promise<SignInResult | undefined> {
   const { device, port, ci, 'token-file': file } = options;
   const hasOwnToken = options.token || file !== undefined;
   if ([device, port !== undefined, ci !== undefined || hasOwnToken].filter(Boolean).length > 1)
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
   if (ci !== undefined) {
-    const gitHubToken = hasOwnToken ? undefined : await fetchGitHubToken(session, api);
+    const gitHubToken = hasOwnToken ? undefined : await fetchGitHubActionsIdToken(session, api);
     const hint = getEnvVariable(session.env, 'GITHUB_ACTIONS') && !hasOwnToken ? NO_GITHUB_TOKEN : undefined;
-    return await signInAsJob(api, ci, gitHubToken ?? (await readToken(file, hint)));
+    return await signInAsCiJob(api, ci, gitHubToken ?? (await readToken(file, hint)));
   }
   if (device) return await signInByDevice(session, api);
   if (port !== undefined)
@@ -274,7 +278,7 @@ async function readToken(file: string | undefined, noInputAdvice: string | undef
 }
 
 /** Catches an invalid token right away. A token without permission to list collections is still valid. */
-async function verifyToken(api: Api): Promise<void> {
+async function verifyToken(api: TypedApiClient): Promise<void> {
   await api.call('GET /collections', { query: { limit: '1' } }).catch((error: unknown) => {
     if (!(error instanceof ColonnadeError) || error.code !== 'forbidden') throw error;
   });

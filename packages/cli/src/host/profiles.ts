@@ -113,7 +113,7 @@ export function readPrivateFile(file: string, label: string): string | undefined
 }
 
 /** The CLI's environment variables, which take precedence over the profile. */
-export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string>> = {
+export const ENVIRONMENT_VARIABLE_HELP: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
   COLONNADE_URLS:
     'comma-separated addresses of the same pillar-api. If the current address is listed and is unreachable, the others are tried',

@@ -4,7 +4,7 @@ import { AUDIT_STREAM } from '@colonnade/contracts';
 /** The timeout for the first attempt. A service that takes longer is reported as slow. */
 export const FIRST_PROBE_TIMEOUT_MS = 1000;
 
-export type ServiceProbe = {
+export type ServiceProbeResult = {
   services: ServiceInstance[];
   consumers: ConsumerLag[];
   /** The required services that did not respond. */
@@ -21,7 +21,7 @@ export async function probeServices(
   inspector: Pick<Inspector, 'listServices' | 'listConsumers'>,
   requiredServices: readonly string[],
   timeoutMs: number,
-): Promise<ServiceProbe> {
+): Promise<ServiceProbeResult> {
   const findMissing = (instances: readonly ServiceInstance[]) =>
     requiredServices.filter((name) => !instances.some((instance) => instance.name === name));
   const [fastServices, consumers] = await Promise.all([

@@ -4,7 +4,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Api, OperationBody, OperationResponse } from '@colonnade/api-client';
+import type { OperationBody, OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, type ScopedRole } from '@colonnade/contracts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -22,7 +22,11 @@ const createRandomString = () => randomBytes(32).toString('base64url');
 const computeCodeChallenge = (verifier: string) => hash('sha256', verifier, 'base64url');
 
 /** Opens the issuer's page in the user's browser, and waits for the redirect on a local port. */
-export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignInResult> {
+export async function signInByBrowser(
+  session: Session,
+  api: TypedApiClient,
+  port: number,
+): Promise<SignInResult> {
   const state = createRandomString();
   const verifier = createRandomString();
   const redirect_uri = `http://127.0.0.1:${port}/callback`;
@@ -79,7 +83,7 @@ function openBrowser({ env, out }: Session, address: string): void {
  * Shows a code and polls until the user enters it at the issuer. There is no local timeout, because the issuer reports
  * when the code expires.
  */
-export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignInResult> {
+export async function signInByDevice({ out, signal }: Session, api: TypedApiClient): Promise<SignInResult> {
   const verifier = createRandomString();
   const authorization = await api.call('POST /sign-in/device', {
     body: { code_challenge: computeCodeChallenge(verifier) },
@@ -97,7 +101,7 @@ export async function signInByDevice({ out, signal }: Session, api: Api): Promis
 }
 
 /** Signs in a CI job with its platform's token. */
-export function signInAsJob(api: Api, rule: string, token: string): Promise<SignInResult> {
+export function signInAsCiJob(api: TypedApiClient, rule: string, token: string): Promise<SignInResult> {
   return completeSignIn(api, { ci: rule, token });
 }
 
@@ -105,7 +109,10 @@ export function signInAsJob(api: Api, rule: string, token: string): Promise<Sign
  * Asks GitHub Actions for the job's token.
  * @returns undefined outside GitHub Actions, or if the job lacks the `id-token: write` permission
  */
-export async function fetchGitHubToken({ env, signal }: Session, api: Api): Promise<string | undefined> {
+export async function fetchGitHubActionsIdToken(
+  { env, signal }: Session,
+  api: TypedApiClient,
+): Promise<string | undefined> {
   const address = getEnvVariable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
   if (address === undefined) return undefined;
   const url = new URL(address);
@@ -127,7 +134,10 @@ export async function fetchGitHubToken({ env, signal }: Session, api: Api): Prom
   }
 }
 
-async function completeSignIn(api: Api, body: OperationBody<'POST /sign-in'>): Promise<SignInResult> {
+async function completeSignIn(
+  api: TypedApiClient,
+  body: OperationBody<'POST /sign-in'>,
+): Promise<SignInResult> {
   const response = await api.call('POST /sign-in', { body });
   if ('token' in response) return response;
   throw new ColonnadeError('internal', 'pillar-api did not return a token');

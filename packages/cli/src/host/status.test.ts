@@ -4,7 +4,7 @@ import type { Inspector } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { Session } from '../session.ts';
-import type { ServiceProbe } from './service-probe.ts';
+import type { ServiceProbeResult } from './service-probe.ts';
 import { findHealthProblems } from './status.ts';
 
 test('without pillar-api, each problem is listed once, a slow hook is a warning, and a slow service is not missing', async () => {
@@ -20,7 +20,7 @@ test('without pillar-api, each problem is listed once, a slow hook is a warning,
     notes: { placement: [], minimums: {} },
   };
   const inspector = { survey: async () => survey } as unknown as Inspector;
-  const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbe);
+  const probe = Promise.resolve({ services: [{ name: 'hook-runner' }] } as ServiceProbeResult);
   await using home = await tempDir('status');
   const notes: string[] = [];
   const out = { note: (text: string) => notes.push(text) };
@@ -37,7 +37,7 @@ test('a failed survey is reported with its cause', async () => {
   const survey = () => Promise.reject(new ColonnadeError('bus_unavailable', 'NATS has no leader'));
   await using home = await tempDir('status');
   const session = { env: { XDG_CONFIG_HOME: home.path }, selection: {} } as unknown as Session;
-  const probes = { requiredServices: [], probe: Promise.resolve({} as ServiceProbe) };
+  const probes = { requiredServices: [], probe: Promise.resolve({} as ServiceProbeResult) };
   const [problem] = await findHealthProblems(session, { survey } as unknown as Inspector, probes, 1000);
   assert.match(String(problem?.detail), /NATS has no leader/u);
 });

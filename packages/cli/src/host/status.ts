@@ -4,7 +4,7 @@ import { computeBacklogAges } from '@colonnade/bus/check-flows';
 import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
 import { PROCESS_CHECKS, runHealthChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   ColonnadeError,
   describeHealthProblem,
   type EvidenceSource,
@@ -23,7 +23,7 @@ import { type Session, trustCaFile } from '../session.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { getEnvVariable, resolveApiSettings } from './profiles.ts';
-import { FIRST_PROBE_TIMEOUT_MS, probeServices, type ServiceProbe } from './service-probe.ts';
+import { FIRST_PROBE_TIMEOUT_MS, probeServices, type ServiceProbeResult } from './service-probe.ts';
 
 const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
@@ -92,7 +92,7 @@ export const statusCommand = defineCommand({
 export async function findHealthProblems(
   { env, selection, out, json }: Session,
   inspector: Inspector,
-  { requiredServices, probe }: { requiredServices: readonly string[]; probe: Promise<ServiceProbe> },
+  { requiredServices, probe }: { requiredServices: readonly string[]; probe: Promise<ServiceProbeResult> },
   timeoutMs: number,
 ): Promise<HealthProblem[]> {
   const warn = (warnings: readonly string[] = []) => {
@@ -110,7 +110,7 @@ export async function findHealthProblems(
   }
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
   const buildUnreportedFinding = (natsFailure?: string, ...missingEvidence: EvidenceSource[]) =>
-    buildUnknownFinding(
+    buildMissingEvidenceFinding(
       "pillar-api's report",
       natsFailure === undefined ? advice : `${advice} NATS failed too: ${natsFailure}`,
       ['store', 'exchange', 'hook-runner', 'tls-rotator', ...missingEvidence],

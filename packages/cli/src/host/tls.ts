@@ -1,10 +1,10 @@
 import {
   ColonnadeError,
   formatQuantity,
+  type IngressTlsReport,
   startCall,
-  type TlsReport,
-  type TlsStep,
-  tlsPlan,
+  type TlsRotationStep,
+  tlsPreviewRotation,
   tlsStatus,
   toColonnadeError,
 } from '@colonnade/contracts';
@@ -32,13 +32,13 @@ export const TLS_COMMANDS = [
     async run(session, { args: { name } }) {
       await using inspector = await session.openInspector();
       const plan = await inspector
-        .request(tlsPlan, { name }, startCall(PLAN_TIMEOUT_MS))
+        .request(tlsPreviewRotation, { name }, startCall(PLAN_TIMEOUT_MS))
         .catch(explainMissingRotator);
       const { steps, blocked, failures } = plan;
       const { out } = session;
       if (session.json) await out.json(fromPlain(plan));
       else {
-        const table = out.table<TlsStep & { order: number }>([
+        const table = out.table<TlsRotationStep & { order: number }>([
           { title: 'STEP', format: ({ order }) => String(order), align: 'right' },
           { title: 'WHAT', format: ({ kind }) => kind },
           { title: 'WHERE', format: ({ name: target }) => target },
@@ -107,21 +107,21 @@ async function explainMissingRotator(error: unknown): Promise<never> {
   );
 }
 
-function findReadyCondition({ conditions }: TlsReport) {
+function findReadyCondition({ conditions }: IngressTlsReport) {
   return conditions.find(({ type }) => type === 'Ready');
 }
 
-function isReady(report: TlsReport): boolean {
+function isReady(report: IngressTlsReport): boolean {
   return findReadyCondition(report)?.status === 'True' && report.observed_generation === report.generation;
 }
 
-function formatTargetCounts({ targets }: TlsReport): string {
+function formatTargetCounts({ targets }: IngressTlsReport): string {
   const counts = Object.entries(targets).filter(([, count]) => count > 0);
   return counts.map(([state, count]) => `${count} ${state}`).join(', ') || '-';
 }
 
-async function printReportTable(out: Output, items: readonly TlsReport[]): Promise<void> {
-  const table = out.table<TlsReport>([
+async function printReportTable(out: Output, items: readonly IngressTlsReport[]): Promise<void> {
+  const table = out.table<IngressTlsReport>([
     { title: 'NAME', format: ({ name }) => name },
     { title: 'READY', format: (report) => findReadyCondition(report)?.status ?? '-' },
     { title: 'REASON', format: (report) => findReadyCondition(report)?.reason ?? 'not seen yet' },
@@ -143,12 +143,12 @@ async function printReportTable(out: Output, items: readonly TlsReport[]): Promi
   }
 }
 
-function formatNodeProgress(nodes: TlsReport['nodes']): string {
+function formatNodeProgress(nodes: IngressTlsReport['nodes']): string {
   if (nodes.length === 0) return '-';
   return `${nodes.filter(({ phase }) => phase === 'Done').length}/${nodes.length}`;
 }
 
-async function printReportDetails(out: Output, report: TlsReport): Promise<void> {
+async function printReportDetails(out: Output, report: IngressTlsReport): Promise<void> {
   const { source } = report;
   const staleSuffix = report.observed_generation === report.generation ? '' : ' (for an earlier spec)';
   await out.fields([
@@ -168,7 +168,7 @@ async function printReportDetails(out: Output, report: TlsReport): Promise<void>
   await printHosts(out, report);
   if (report.nodes.length === 0) return;
   await out.line('');
-  const table = out.table<TlsReport['nodes'][number]>([
+  const table = out.table<IngressTlsReport['nodes'][number]>([
     { title: 'NODE', format: ({ name }) => name },
     { title: 'ADDRESS', format: ({ address }) => address },
     { title: 'PHASE', format: ({ phase }) => phase },
@@ -184,7 +184,7 @@ async function printReportDetails(out: Output, report: TlsReport): Promise<void>
   await table.add(report.nodes, { isComplete: true });
 }
 
-async function printHosts(out: Output, { served, source }: TlsReport): Promise<void> {
+async function printHosts(out: Output, { served, source }: IngressTlsReport): Promise<void> {
   if (served === undefined || served.hosts.length === 0) return;
   await out.line('');
   const table = out.table<(typeof served.hosts)[number]>([

@@ -2,7 +2,7 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import { refusalError } from '../errors.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
@@ -32,7 +32,7 @@ export async function assertCanCreateFiles(dir: string, names: readonly string[]
   } catch (error) {
     const { code, message, syscall, path: file } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST' && syscall === 'open')
-      throw refusalError(`${file} exists and will not be overwritten; choose another folder`);
+      throw usageErrorWithoutHelp(`${file} exists and will not be overwritten; choose another folder`);
     throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
   }
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
-import { checkCompliance, type StateReturn } from '@colonnade/policies';
+import { checkCompliance, type SaltStateResult } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, EXIT } from '../errors.ts';
@@ -69,7 +69,7 @@ function describeMissingStates(minionReturn: Value | undefined): string {
   return typeof first === 'string' ? `: ${first.split('\n')[0]}` : '';
 }
 
-function parseStateReturns(minionReturn: Value | undefined): StateReturn[] {
+function parseStateReturns(minionReturn: Value | undefined): SaltStateResult[] {
   return Object.entries(asMapping(minionReturn))
     .filter(([key]) => key.includes('_|-'))
     .sort(([, a], [, b]) => Number(asMapping(a).__run_num__) - Number(asMapping(b).__run_num__))

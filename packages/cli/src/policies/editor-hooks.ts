@@ -32,7 +32,7 @@ exec colonnade technique reload --repository "$1" --yes
  * Creates the hook folders and the default commit and reload hooks, without overwriting existing files.
  * @returns the files that were created
  */
-export function installHooks(repository: string): string[] {
+export function installTechniqueEditHooks(repository: string): string[] {
   for (const phase of ['pre', 'post']) mkdirSync(getHooksFolder(repository, phase), { recursive: true });
   return ['write', 'delete'].flatMap((action) =>
     Object.entries({ commit: COMMIT_HOOK_SCRIPT, reload: RELOAD_HOOK_SCRIPT }).flatMap(([name, text]) => {
@@ -45,7 +45,7 @@ export function installHooks(repository: string): string[] {
 }
 
 /** Runs the pre-hooks, the change, then the post-hooks. @throws ColonnadeError `unprocessable` for the first hook that fails */
-export function editWithHooks(session: Session, edit: TechniqueEdit, change: () => void): void {
+export function editTechniqueWithHooks(session: Session, edit: TechniqueEdit, change: () => void): void {
   runHooks(session, 'pre', edit, 'nothing was changed');
   change();
   runHooks(session, 'post', edit, `${edit.folder} was changed, and later hooks did not run`);

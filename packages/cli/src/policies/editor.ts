@@ -6,10 +6,10 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { REASON_OPTION } from '../reason.ts';
 import { REVIEW_OPTIONS } from '../review.ts';
-import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
-import { editWithHooks, installHooks } from './editor-hooks.ts';
+import { editTechniqueWithHooks, installTechniqueEditHooks } from './editor-hooks.ts';
 import { listFolder, readFolder, readWorkTreeTechniques, runGit } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
@@ -30,7 +30,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       } catch {
         runGit(repository, ['init', '--quiet']);
       }
-      const hooks = installHooks(repository).map((file) => path.basename(file));
+      const hooks = installTechniqueEditHooks(repository).map((file) => path.basename(file));
       await showResult(session, { repository, new_hooks: hooks }, getAllFields);
     },
   }),
@@ -42,7 +42,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       technique: { help: 'CATEGORY/ID/VERSION' },
       folder: { help: 'folder with technique.yaml, init.sls and, optionally, resource/' },
     },
-    options: { ...REPOSITORY_OPTION, ...LOSS_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
+    options: { ...REPOSITORY_OPTION, ...ACCEPT_LOSS_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
     async run(session, { args, options }) {
       if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
@@ -57,7 +57,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
         const effect = describeListChange([folder, 'files'], listFolder(target), listFolder(source));
         await confirmLoss(session.out, effect, options.yes);
       }
-      editWithHooks(session, { action, repository, folder, source }, () => {
+      editTechniqueWithHooks(session, { action, repository, folder, source }, () => {
         if (source === target) return;
         rmSync(target, { recursive: true, force: true });
         for (const { name, content, mode } of files) {
@@ -85,7 +85,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       if (duplicate !== undefined)
         throw usageError(`${folder} and ${duplicate} both match: specify CATEGORY/ID/VERSION`);
       await confirm(`delete ${folder}`, options.yes);
-      editWithHooks(session, { action: 'delete', repository, folder }, () =>
+      editTechniqueWithHooks(session, { action: 'delete', repository, folder }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),
       );
       await showResult(session, { action: 'delete', path: folder }, getAllFields);

@@ -1,4 +1,4 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -6,7 +6,7 @@ import { usageError } from '../errors.ts';
 import { requireTarget, resolvePid, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
 import type { Session } from '../session.ts';
 import { readDocument } from '../terminal/input.ts';
-import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { omitUndefined } from '../terminal/option-values.ts';
 import { getPillarFields, PILLAR_COLUMNS, type Pillar, showResult, showTable } from '../terminal/results.ts';
 import { printWriteSummary } from '../terminal/write-summary.ts';
@@ -66,7 +66,7 @@ export const RULE_COMMANDS = [
         value: 'TEXT',
         help: 'name, which determines the order of rules, such as "05. Base" (default: the ID)',
       },
-      ...LOSS_OPTION,
+      ...ACCEPT_LOSS_OPTION,
     },
     examples: [['rule set base --collection web --collection db --directive welcome', 'for two collections']],
     calls: ['POST /pillars', 'PUT /pillars/:pid'],
@@ -84,7 +84,7 @@ export const RULE_COMMANDS = [
   }),
 ];
 
-async function fetchDefaultName(api: Api, technique: string): Promise<Value | undefined> {
+async function fetchDefaultName(api: TypedApiClient, technique: string): Promise<Value | undefined> {
   const [id] = technique.split('/');
   const versions = (await fetchLoadedTechniques(api)).filter((entry) => entry.id.startsWith(`${id}/`));
   const definition = versions.find((entry) => entry.id === technique)?.value;

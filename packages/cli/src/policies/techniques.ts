@@ -1,4 +1,4 @@
-import type { Api, OperationResponse } from '@colonnade/api-client';
+import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import {
   parsePolicyDefinition,
@@ -6,7 +6,7 @@ import {
   readTechniqueLibrary,
   type TechniqueLibraryEntry,
 } from '@colonnade/policies';
-import { stringifyOrdered, type ValueObject, valuesIdentical } from '@colonnade/value';
+import { stringifyOrdered, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -96,7 +96,7 @@ function requireLibrary(repository: string, files: RepositoryFiles): TechniqueLi
  * Reads the techniques stored as root pillars that the caller can see, sorted by ID.
  * @throws ColonnadeError from the API
  */
-export async function fetchLoadedTechniques(api: Api): Promise<TechniqueLibraryEntry[]> {
+export async function fetchLoadedTechniques(api: TypedApiClient): Promise<TechniqueLibraryEntry[]> {
   const entries: TechniqueLibraryEntry[] = [];
   let cursor: string | undefined;
   do {
@@ -116,7 +116,7 @@ export async function fetchLoadedTechniques(api: Api): Promise<TechniqueLibraryE
 }
 
 /** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
-async function addApiErrors(api: Api, entries: readonly TechniqueLibraryEntry[]): Promise<void> {
+async function addApiErrors(api: TypedApiClient, entries: readonly TechniqueLibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
   const { problems } = await importTechniques(api, entries, 'true');
   for (const { line, detail } of problems) {
@@ -126,7 +126,7 @@ async function addApiErrors(api: Api, entries: readonly TechniqueLibraryEntry[])
 }
 
 async function importTechniques(
-  api: Api,
+  api: TypedApiClient,
   entries: readonly TechniqueLibraryEntry[],
   dry_run?: 'true',
 ): Promise<OperationResponse<'POST /import'>> {
@@ -147,7 +147,7 @@ function describeChange(entry: TechniqueLibraryEntry, loaded: readonly Technique
   const loadedEntry = loaded.find(({ id }) => id === entry.id);
   if (loadedEntry === undefined) return 'new';
   const findDifferingKeys = (a: ValueObject, b: ValueObject) =>
-    Object.keys({ ...a, ...b }).filter((key) => !valuesIdentical(a[key] ?? null, b[key] ?? null));
+    Object.keys({ ...a, ...b }).filter((key) => !valuesEqualWithKeyOrder(a[key] ?? null, b[key] ?? null));
   const files = findDifferingKeys(asMapping(loadedEntry.value.files), asMapping(entry.value.files));
   return (
     findDifferingKeys(loadedEntry.value, entry.value)

@@ -1,15 +1,15 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, getRolePermissions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { needsDecryption } from '@colonnade/merge';
 import { fromPlain, type Value } from '@colonnade/value';
-import { EXIT, NotFoundWithHint, refusalError, usageError } from '../errors.ts';
+import { EXIT, NotFoundWithHint, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { listMastersWithMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
 import { createGpgEncryptor } from './gpg.ts';
-import { describeMergeFailures, formatSuggestion, type MergeFailure } from './merge-failures.ts';
-import { mergeMinion } from './merge-minion.ts';
+import { describeMergeFailures, formatDidYouMean, type MergeFailure } from './merge-failures.ts';
+import { prepareMinionMerge } from './merge-minion.ts';
 import { revealPillar } from './reveal.ts';
 import { readServerEstate } from './server-estate.ts';
 import type { RenderedMinion } from './sls.ts';
@@ -62,7 +62,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
       const { id } = minion;
       try {
         const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
-        const { keys, build } = mergeMinion(minion, options.env, estate.tree, getScopePillars);
+        const { keys, build } = prepareMinionMerge(minion, options.env, estate.tree, getScopePillars);
         for (const record of keys.flatMap(({ layers }) => layers).filter(needsDecryption))
           if (!plaintexts.has(record)) plaintexts.set(record, await revealPillar(api, record, revealOptions));
         const { collections, ...built } = build(plaintexts, estate.grains.get(id));
@@ -111,7 +111,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
 }
 
 /** The API hides what a scoped role may not read, so the tree would silently lack pillars. */
-async function requireEstateWideReveal(api: Api): Promise<void> {
+async function requireEstateWideReveal(api: TypedApiClient): Promise<void> {
   const { roles } = await api.call('GET /whoami');
   if (!getRolePermissions(roles).has('secret:reveal'))
     throw new ColonnadeError(
@@ -120,7 +120,7 @@ async function requireEstateWideReveal(api: Api): Promise<void> {
     );
 }
 
-async function chooseMaster(api: Api, { master: id, minion, env }: Options) {
+async function chooseMaster(api: TypedApiClient, { master: id, minion, env }: Options) {
   let masters =
     id === undefined
       ? await api.readAll('GET /masters', {})
@@ -133,7 +133,8 @@ async function chooseMaster(api: Api, { master: id, minion, env }: Options) {
       masters = masters.filter(({ id }) => owners.includes(id));
   }
   const [master] = masters;
-  if (master === undefined) throw refusalError('the estate has no master, so there is nothing to render');
+  if (master === undefined)
+    throw usageErrorWithoutHelp('the estate has no master, so there is nothing to render');
   if (masters.length > 1)
     throw usageError(`choose a master with --master: ${masters.map(({ id }) => id).join(', ')}`);
   const unknownEnv = env.find((name) => name !== 'base' && !master.envs.includes(name));
@@ -149,13 +150,14 @@ function chooseMinions<Minion extends { id: string }>(
   master: string,
   ids: readonly string[],
 ): Minion[] {
-  if (minions.length === 0) throw refusalError(`${master} has no minions, so there is nothing to render`);
+  if (minions.length === 0)
+    throw usageErrorWithoutHelp(`${master} has no minions, so there is nothing to render`);
   if (ids.length === 0) return minions;
   const byId = new Map(minions.map((minion) => [minion.id, minion]));
   return [...new Set(ids)].map((id) => {
     const minion = byId.get(id);
     if (minion === undefined)
-      throw new NotFoundWithHint(`${master} has no minion ${id}${formatSuggestion(id, [...byId.keys()])}`);
+      throw new NotFoundWithHint(`${master} has no minion ${id}${formatDidYouMean(id, [...byId.keys()])}`);
     return minion;
   });
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { refusalError } from '../errors.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
 
 const FINGERPRINT = /^(?:0x)?(?:[0-9a-f]{40}|[0-9a-f]{64})$/iu;
 
@@ -37,8 +37,8 @@ export async function createGpgEncryptor(
       const child = execFile('gpg', args, options, (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
         else if (error.code === 'ENOENT')
-          reject(refusalError('--gpg needs gpg, which is not on the PATH. Install GnuPG.'));
-        else reject(refusalError(describeFailure(recipient, stderr)));
+          reject(usageErrorWithoutHelp('--gpg needs gpg, which is not on the PATH. Install GnuPG.'));
+        else reject(usageErrorWithoutHelp(describeFailure(recipient, stderr)));
       });
       // If gpg exits without reading its input, its own message is the better one.
       child.stdin?.on('error', () => {}).end(text);

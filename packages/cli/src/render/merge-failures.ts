@@ -21,7 +21,7 @@ export function formatNameList(names: readonly string[]): string {
 }
 
 /** Ends a sentence about an unknown name, with a suggestion if a known name is close. */
-export function formatSuggestion(name: string, knownNames: readonly string[]): string {
+export function formatDidYouMean(name: string, knownNames: readonly string[]): string {
   const suggestion = findClosestName(name, knownNames);
   return suggestion === undefined ? '.' : `; did you mean ${suggestion}?`;
 }

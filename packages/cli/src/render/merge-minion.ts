@@ -1,13 +1,13 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
-  buildMinionFacts,
+  buildMinionNameFacts,
   buildPillar,
   type CollectionTree,
+  dropUnreferencedHiddenKeys,
   mergeScopes,
   resolveScopes,
-  selectNeededKeys,
-  toLayeredKeys,
+  toLayeredPillarKeys,
   withAncestors,
   withPolicies,
 } from '@colonnade/merge';
@@ -17,7 +17,7 @@ import type { Value, ValueObject } from '@colonnade/value';
  * Follows the same steps as pillar-merger does. The caller decrypts the secrets of `keys`, and then calls `build`.
  * @throws ColonnadeError `value_invalid`, and so does `build`
  */
-export function mergeMinion(
+export function prepareMinionMerge(
   minion: { master: string; id: string; collections: readonly string[] },
   envs: readonly string[],
   tree: CollectionTree,
@@ -25,11 +25,11 @@ export function mergeMinion(
 ) {
   const { scopes } = resolveScopes([AUTO_ENV, ...envs].join(), minion, tree);
   const merged = mergeScopes(scopes, getScopePillars);
-  const keys = selectNeededKeys(toLayeredKeys(merged));
+  const keys = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged));
   const build = (plaintexts: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
     const { pillar, marked } = buildPillar(
       keys,
-      buildMinionFacts(minion.master, minion.id),
+      buildMinionNameFacts(minion.master, minion.id),
       plaintexts,
       grains,
     );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
@@ -17,7 +17,7 @@ function reveal(...responses: (ColonnadeError | { value: string; clock: bigint }
     if (response instanceof ColonnadeError) throw response;
     return response;
   };
-  return revealPillar({ call } as unknown as Api, pillar, {
+  return revealPillar({ call } as unknown as TypedApiClient, pillar, {
     signal: new AbortController().signal,
     onReveal: () => counts.reveals++,
     onWait: () => counts.waits++,

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { toOrderedObject, type Value } from '@colonnade/value';
@@ -24,7 +24,7 @@ type Options = {
  * @throws ColonnadeError `conflict` if the pillar has changed since it was read | `rate_limited`
  */
 export async function revealPillar(
-  api: Api,
+  api: TypedApiClient,
   pillar: PillarRecord,
   { signal, onReveal, onWait, retryMs = RETRY_MS }: Options,
 ): Promise<Value> {

@@ -1,12 +1,12 @@
-import type { Api, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
 import { joinOutline, LIMITS } from '@colonnade/contracts';
 import { joinMemberships, type PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree, getInventoryGrains, listPillarGrainPaths } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
-import { isGeneratedName } from '@colonnade/value/outline';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
 
 /** Reads what the merge needs for one master's minions. The API masks secrets, so their values are still missing. */
-export async function readServerEstate(api: Api, master: string) {
+export async function readServerEstate(api: TypedApiClient, master: string) {
   const collections = await api.readAll('GET /collections', {});
   const minions = await api.readAll('GET /minions', { master });
   const pillars = await readPillars(api);
@@ -34,7 +34,7 @@ export async function readServerEstate(api: Api, master: string) {
   };
 }
 
-async function readPillars(api: Api): Promise<PillarRecord[]> {
+async function readPillars(api: TypedApiClient): Promise<PillarRecord[]> {
   const pillars: PillarRecord[] = [];
   let cursor: string | undefined;
   do {
@@ -45,9 +45,9 @@ async function readPillars(api: Api): Promise<PillarRecord[]> {
   return pillars;
 }
 
-function toPillarRecord(view: ResponseItem<'POST /pillars/search'>): PillarRecord {
+function toPillarRecord(view: ListResponseItem<'POST /pillars/search'>): PillarRecord {
   const { pid, name, pillarenv, outline, hidden = false } = view;
-  const generated = view.tgt_type === 'minion' && isGeneratedName(name);
+  const generated = view.tgt_type === 'minion' && isGeneratedPillarName(name);
   return {
     pid,
     name,

@@ -7,7 +7,7 @@ import {
   parseValue,
   toOrderedObject,
   type Value,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
   valueToYaml,
 } from '@colonnade/value';
 import { encodeOutlineKey, valueToOutline } from '@colonnade/value/outline';
@@ -68,7 +68,7 @@ export function createSlsFormatter(): (minion: RenderedMinion) => string {
     const parsed = json === undefined ? value : parseValue(json, ANY_DEPTH);
     const outline = isMarked ? parsed : valueToOutline(parsed);
     const cached = lastByName.get(name);
-    if (cached !== undefined && valuesIdentical(cached.outline, outline)) return cached.text;
+    if (cached !== undefined && valuesEqualWithKeyOrder(cached.outline, outline)) return cached.text;
     const text = outlineToYaml(toOrderedObject([[encodeOutlineKey(name), outline]]), ANY_DEPTH);
     lastByName.set(name, { outline, text });
     return text;

@@ -11,7 +11,7 @@ import {
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
-import { createFileErrorHandler, refusalError } from '../errors.ts';
+import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { formatNameList } from './merge-failures.ts';
 import { createSlsFormatter, type RenderedMinion, TOP_FILE_CONTENT, toSlsName } from './sls.ts';
 
@@ -108,7 +108,7 @@ function assertNoForeignFiles(folder: string): void {
   const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
   if (names.length === 0) return;
   if (!has(CHECKSUMS_FILE) && !(has(TOP_FILE_NAME) && read(TOP_FILE_NAME) === TOP_FILE_CONTENT))
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `${folder} contains files that colonnade render did not write. Choose a new or empty folder.`,
     );
   const knownChecksums = new Set([
@@ -116,7 +116,7 @@ function assertNoForeignFiles(folder: string): void {
     ...(has(CHECKSUMS_FILE) ? read(CHECKSUMS_FILE).split('\n') : []),
   ]);
   const editedFileError = (file: string) =>
-    refusalError(
+    usageErrorWithoutHelp(
       `${path.join(folder, file)} was added or edited after the tree was rendered. Move it away, or choose another folder.`,
     );
   if (has(TOP_FILE_NAME) && !knownChecksums.has(formatChecksumLine(TOP_FILE_NAME, read(TOP_FILE_NAME))))
@@ -139,7 +139,7 @@ function assertNoOtherSecrets(folder: string, master: string | undefined): void 
     ? firstLine.slice(SECRETS_HEADER_PREFIX.length)
     : undefined;
   if (owner === undefined || owner === master) return;
-  throw refusalError(
+  throw usageErrorWithoutHelp(
     `${folder} holds the real secrets of ${owner}, which this run would replace with ${master === undefined ? 'stand-ins' : `those of ${master}`}. Choose another folder.`,
   );
 }

@@ -13,7 +13,7 @@ const NEXT_STEP_BY_STATE: Record<Authority['state'], string> = {
   steady: 'step 3 of 3: the old root is dropped; apply your states, and back up crypto-kms',
 };
 
-export const AUTHORITY_COMMANDS = [
+export const CERTIFICATE_AUTHORITY_COMMANDS = [
   defineApiCommand('ca create', {
     group: 'manage the authorities that sign generated certificates',
     summary: 'create a certificate authority',

@@ -7,7 +7,7 @@ import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { formatValue } from '../terminal/results.ts';
 
-export const changesCommand = defineCommand({
+export const watchChangesCommand = defineCommand({
   path: 'changes',
   summary: 'print changes as they happen',
   details:

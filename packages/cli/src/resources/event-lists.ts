@@ -1,4 +1,4 @@
-import type { OperationRequest, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationRequest } from '@colonnade/api-client';
 import { parseServiceSource } from '@colonnade/contracts';
 import { attachRawJson, isMapping, splitJsonMembers, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
@@ -8,7 +8,7 @@ type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 
 const attributeColumn =
   (name: string) =>
-  ({ event }: ResponseItem<'GET /events'>) =>
+  ({ event }: ListResponseItem<'GET /events'>) =>
     formatValue(isMapping(event) ? event[name] : undefined);
 
 const EVENT_COLUMNS = {
@@ -17,7 +17,7 @@ const EVENT_COLUMNS = {
   SOURCE: attributeColumn('source'),
   TYPE: attributeColumn('type'),
   ID: attributeColumn('id'),
-} satisfies Columns<ResponseItem<'GET /events'>>;
+} satisfies Columns<ListResponseItem<'GET /events'>>;
 
 const TERMINAL_COLUMNS = {
   NUMBER: { right: 'number' },
@@ -25,7 +25,7 @@ const TERMINAL_COLUMNS = {
   FROM: (row) => parseServiceSource(attributeColumn('source')(row)) ?? 'Colonnade',
   EVENT: attributeColumn('type'),
   'EVENT ID': attributeColumn('id'),
-} satisfies Columns<ResponseItem<'GET /events'>>;
+} satisfies Columns<ListResponseItem<'GET /events'>>;
 
 /** Makes `--json` print the numbers in each event with the exact digits that were sent. */
 export function preserveNumberDigits<Page extends { items: readonly { event: Value }[] }>({
@@ -47,7 +47,7 @@ export function showEvents<Name extends EventList>(
   session: Session,
   name: Name,
   { limit, ...request }: Pick<OperationRequest<Name>, 'params' | 'query'> & { limit?: string | undefined },
-  extraColumns: Columns<ResponseItem<'GET /services/:id/dead-letters'>> = {},
+  extraColumns: Columns<ListResponseItem<'GET /services/:id/dead-letters'>> = {},
 ): Promise<void> {
   const read = (page: { limit: number; cursor: string | undefined }) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };

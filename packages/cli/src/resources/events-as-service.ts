@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { type Api, createApi } from '@colonnade/api-client';
+import { createTypedApiClient, type TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, readTraceFromEnv } from '@colonnade/contracts';
 import { attachRawJson, joinJsonMembers, parseValue, ValueError } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -59,7 +59,7 @@ export const EVENTS_AS_SERVICE_COMMANDS = [
 ];
 
 /** Returns an API client that is authenticated as the service. The profile supplies only the URL and the CA. */
-async function signIn({ env, selection, signal }: Session, keyFile: string): Promise<Api> {
+async function signIn({ env, selection, signal }: Session, keyFile: string): Promise<TypedApiClient> {
   const key = readPrivateFile(keyFile, 'the key file')?.trim();
   if (!key) throw usageError(`--key-file: ${keyFile} does not exist, or is empty`);
   const { url, caFile } = resolveApiSettings(
@@ -68,8 +68,8 @@ async function signIn({ env, selection, signal }: Session, keyFile: string): Pro
   );
   trustCaFile(caFile);
   const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: readTraceFromEnv(env) };
-  const { token } = await createApi(url, key, options).call('POST /identity/token');
-  return createApi(url, token, options);
+  const { token } = await createTypedApiClient(url, key, options).call('POST /identity/token');
+  return createTypedApiClient(url, token, options);
 }
 
 function parseData(json: string) {

@@ -1,25 +1,25 @@
 import { stringifyCanonical } from '@colonnade/value';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { describeDelivery, describeSubscription } from '../descriptions/services.ts';
+import { describeEventDeliveryStatus, describeSubscription } from '../descriptions/services.ts';
 import { describeListChange } from '../terminal/losses.ts';
 import {
   omitUndefined,
   parseIntegerOption,
   parseTimeOption,
-  TIME_OPTIONS,
+  TIME_RANGE_OPTIONS,
   toOptionalList,
 } from '../terminal/option-values.ts';
 import {
+  type CursorPageRequest,
   getAllFields,
   LIMIT_OPTION,
-  type PageRequest,
   showPages,
   showResult,
   showResultWithWarnings,
 } from '../terminal/results.ts';
 import { showEvents } from './event-lists.ts';
-import { countBacklog, readServices, readSubscriptions } from './subscribers.ts';
+import { countBacklog, fetchServicePage, readSubscriptions } from './subscribers.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
 
@@ -43,7 +43,7 @@ export const EVENT_COMMANDS = [
         optional: true,
       },
     },
-    options: { since: TIME_OPTIONS.since, ...LIMIT_OPTION },
+    options: { since: TIME_RANGE_OPTIONS.since, ...LIMIT_OPTION },
     examples: [
       ['events list "shop:*"', 'what one service has published'],
       ['events list "pillar.*" --since 1h', 'recent pillar changes'],
@@ -156,8 +156,8 @@ export const EVENT_COMMANDS = [
     options: LIMIT_OPTION,
     examples: [['subscription list', 'all of them']],
     run(session, { options: { limit } }) {
-      const read = async (pageRequest: PageRequest) => {
-        const { items, next_cursor } = await readServices(session, pageRequest);
+      const read = async (pageRequest: CursorPageRequest) => {
+        const { items, next_cursor } = await fetchServicePage(session, pageRequest);
         const subscriptions = await readSubscriptions(session, items);
         return {
           items: subscriptions.map((subscription) => ({
@@ -170,7 +170,7 @@ export const EVENT_COMMANDS = [
       return showPages(session, limit, read, {
         SERVICE: 'service',
         RECEIVES: 'events',
-        DELIVERY: describeDelivery,
+        DELIVERY: describeEventDeliveryStatus,
         BACKLOG: { right: 'backlog' },
         'DEAD LETTERS': { right: 'dead_letters' },
       });

@@ -1,6 +1,6 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { type ExplainedField, isStopName, SECRET_MASK } from '@colonnade/contracts';
-import { isMapping, isPlainText, orderedEntries, type Value } from '@colonnade/value';
+import { type ExplainedField, isExportStopPillarName, SECRET_MASK } from '@colonnade/contracts';
+import { isClearlyNotJson, isMapping, orderedEntries, type Value } from '@colonnade/value';
 import {
   formatFieldPath,
   formatOutline,
@@ -57,14 +57,20 @@ function buildRows(key: ExplainedKey, omitsValues: boolean): Record<'path' | 'va
   const notes: string[] = [];
   if (overriddenOrigins.length > 0) notes.push(`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`);
   if (hidden) {
-    const effect = isStopName(name)
+    const effect = isExportStopPillarName(name)
       ? 'the minion gets a partial pillar'
       : 'available only through references';
     notes.push(` (hidden: ${effect})`);
   }
   return fields.map((field) => ({
     path: formatPath(name, field.path),
-    value: omitsValues ? '' : purged ? '(purged)' : isStopName(name) ? '(stopped)' : formatFieldValue(field),
+    value: omitsValues
+      ? ''
+      : purged
+        ? '(purged)'
+        : isExportStopPillarName(name)
+          ? '(stopped)'
+          : formatFieldValue(field),
     source: `${formatScopes(field.from)}${describeMarker(field)}${notes.join('')}`,
   }));
 }
@@ -115,7 +121,8 @@ function formatFieldValue({ value, is_secret, marker, fault }: ExplainedField): 
   if (fault !== undefined) return '(broken)';
   if (getMarkerTag(marker) === '!remove') return '(removed)';
   if (is_secret && value === SECRET_MASK) return SECRET_MASK;
-  const isBare = typeof value === 'string' && /^[\w/](?:[ -~]*[!-~])?$/u.test(value) && isPlainText(value);
+  const isBare =
+    typeof value === 'string' && /^[\w/](?:[ -~]*[!-~])?$/u.test(value) && isClearlyNotJson(value);
   return isBare ? value : formatOutline(value);
 }
 

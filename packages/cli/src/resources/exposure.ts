@@ -1,13 +1,13 @@
-import type { Api, OperationQuery, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationQuery, TypedApiClient } from '@colonnade/api-client';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { formatTarget, showTableIfAny } from '../terminal/results.ts';
 
-type Row = ResponseItem<'GET /exposure'>;
+type Row = ListResponseItem<'GET /exposure'>;
 
-export const exposureCommand = defineCommand({
+export const secretExposureCommand = defineCommand({
   path: 'exposure',
   summary: 'list the secrets that a user or a minion may know',
   details:
@@ -71,7 +71,11 @@ async function buildQuery(
 }
 
 /** Reads and merges all pages, because two pages may list the same secret for different reasons. */
-async function readExposure(api: Api, query: OperationQuery<'GET /exposure'>, note: (text: string) => void) {
+async function readExposure(
+  api: TypedApiClient,
+  query: OperationQuery<'GET /exposure'>,
+  note: (text: string) => void,
+) {
   const rows = new Map<string, Row>();
   const limits = new Set<string>();
   let cursor: string | undefined;

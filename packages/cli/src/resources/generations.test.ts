@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OperationResponse } from '@colonnade/api-client';
 import { fromPlain } from '@colonnade/value';
-import { getGenerationFields } from './generations.ts';
+import { getGenerationOutputFields } from './generations.ts';
 
 const getFields = (names_left_out: number) =>
-  getGenerationFields(
+  getGenerationOutputFields(
     fromPlain({
       id: '2026-01-31T12:00:00.000Z',
       updated_count: 2 + names_left_out,

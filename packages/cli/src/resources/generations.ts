@@ -16,7 +16,7 @@ export const GENERATION_COMMANDS = [
     args: { id: { help: 'its start time, as shown by "generation list"' } },
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
-    fields: getGenerationFields,
+    fields: getGenerationOutputFields,
     describe: describeGeneration,
   }),
   defineApiCommand('generation list', {
@@ -57,7 +57,7 @@ export const GENERATION_COMMANDS = [
           : session.out.note('generation requested');
       const id = await waitForGeneration(session, WAIT_TIMEOUT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
-      await showResult(session, generation, getGenerationFields, describeGeneration);
+      await showResult(session, generation, getGenerationOutputFields, describeGeneration);
       if (generation.status !== 'failed') return;
       const reason = generation.reason ?? generation.failed[0]?.reason;
       throw new ColonnadeError('conflict', `generation ${id} has failed${reason ? `: ${reason}` : ''}`);
@@ -75,7 +75,9 @@ export const GENERATION_COMMANDS = [
   }),
 ];
 
-export function getGenerationFields(generation: OperationResponse<'GET /generations/:id'>): OutputField[] {
+export function getGenerationOutputFields(
+  generation: OperationResponse<'GET /generations/:id'>,
+): OutputField[] {
   const { updated, failed, names_left_out: omittedCount, timing = [], ...rest } = generation;
   const formatMinion = (minion: (typeof updated)[number]) => `${minion.master}/${minion.minion_id}`;
   return [

@@ -1,20 +1,20 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatScopeName } from '@colonnade/api-client/audit-sentences';
 import { isMapping, orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
-import { buildChangeView, escapeName, formatDiffLine } from '@colonnade/value/changes';
+import { buildValueChangeDisplay, escapeName, formatDiffLine } from '@colonnade/value/changes';
 import { formatOutline, isMarker, valueToOutline } from '@colonnade/value/outline';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
+import { describePillarVersion, describeRetention } from '../descriptions/pillars.ts';
 import {
   type Columns,
+  fetchAndShowList,
   formatPillarValue,
   formatTarget,
   formatValue,
   getAllFields,
   LIMIT_OPTION,
   showLines,
-  showList,
   showResult,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
@@ -75,7 +75,7 @@ export const HISTORY_COMMANDS = [
       const { clock, limit } = input.options;
       const pid = await resolvePid(session.api(), input, { orDeleted: true });
       if (clock === undefined)
-        return await showList(
+        return await fetchAndShowList(
           session,
           'GET /pillars/:pid/versions',
           { params: { pid }, limit },
@@ -89,7 +89,7 @@ export const HISTORY_COMMANDS = [
         version,
         ({ outline, ...rest }) =>
           getAllFields(outline === undefined ? rest : { ...rest, value: formatOutline(outline) }),
-        describeVersion,
+        describePillarVersion,
       );
     },
   }),
@@ -246,7 +246,7 @@ function formatChangeLines(
 ): string[] {
   const normalizeSide = (side: Value | undefined) =>
     side === undefined || hasMarkers ? side : valueToOutline(side);
-  const { inline, lines, note } = buildChangeView({
+  const { inline, lines, note } = buildValueChangeDisplay({
     before: normalizeSide(before),
     after: normalizeSide(after),
   });

@@ -1,19 +1,19 @@
-import type { Api, OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import {
+  fetchAndShowList,
   formatValue,
   getAllFields,
   LIMIT_OPTION,
   type OutputField,
-  showList,
   showResult,
 } from '../terminal/results.ts';
 
-type HookFolder = ResponseItem<'GET /hooks'>;
+type HookFolder = ListResponseItem<'GET /hooks'>;
 type HookRun = OperationResponse<'POST /hooks/:event/run'>;
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
@@ -71,7 +71,7 @@ export const HOOK_COMMANDS = [
           await fetchHookFolder(session.api(), input.args.event),
           getFolderFields,
         );
-      await showList(
+      await fetchAndShowList(
         session,
         'GET /hooks',
         { limit: input.options.limit },
@@ -162,7 +162,7 @@ function describeUnexpectedFiles(ignored: HookFolder['ignored']): string[] {
 }
 
 /** Older versions of pillar-api send neither `not_run` nor `message`. */
-function formatResults({ results, not_run = [], fault }: ResponseItem<'GET /hooks/runs'>): string {
+function formatResults({ results, not_run = [], fault }: ListResponseItem<'GET /hooks/runs'>): string {
   const resultTexts = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
     const slowSuffix = slow ? `, slow: ${duration_ms} ms` : '';
     if (status === 'ok') return `${hook}${slowSuffix}`;
@@ -233,7 +233,7 @@ function parseExplicitParameters({
  * Fills in the event's variables that can be derived from the minion and the current time.
  * @throws ColonnadeError `not_found`
  */
-async function deriveParameters(api: Api, { parameters }: HookFolder, input: HookArguments) {
+async function deriveParameters(api: TypedApiClient, { parameters }: HookFolder, input: HookArguments) {
   const { master, minion } = input.options;
   const names = new Set(getNames(parameters));
   const now = new Date().toISOString();
@@ -258,7 +258,7 @@ function parseSetting(text: string): [string, string] {
  * Looks up one event in `GET /hooks`.
  * @throws ColonnadeError `not_found`
  */
-async function fetchHookFolder(api: Api, event: string): Promise<HookFolder> {
+async function fetchHookFolder(api: TypedApiClient, event: string): Promise<HookFolder> {
   const { items: folders } = await api.call('GET /hooks', { query: { limit: '500' } });
   const match = folders.find((folder) => folder.event === event);
   if (match !== undefined) return match;
@@ -267,7 +267,11 @@ async function fetchHookFolder(api: Api, event: string): Promise<HookFolder> {
 }
 
 /** The variables that hook-runner would give a hook for this minion. */
-async function fetchMinionParameters(api: Api, master: string, id: string): Promise<Record<string, string>> {
+async function fetchMinionParameters(
+  api: TypedApiClient,
+  master: string,
+  id: string,
+): Promise<Record<string, string>> {
   const params = { master, id };
   await api.call('GET /masters/:master/minions/:id', { params });
   const inventory = await api.tryCall('GET /masters/:master/minions/:id/inventory', { params });

@@ -1,8 +1,8 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { buildReview } from '@colonnade/api-client/review-sections';
+import { buildReviewSections } from '@colonnade/api-client/review-sections';
 import { decodeTree, formatQuantity, toTolerantSchema, zEffects, zPlanOutcome } from '@colonnade/contracts';
 import { stringifyOrdered, type Value } from '@colonnade/value';
-import { effectSideToOutline } from '@colonnade/value/changes';
+import { effectValueToOutline } from '@colonnade/value/changes';
 import { formatOutline, outlineToValue } from '@colonnade/value/outline';
 import { formatReviewSections, formatSections } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
@@ -24,7 +24,7 @@ export async function showImportEffects(
   const outcome = rawOutcome && decodeTree(toTolerantSchema(zPlanOutcome), rawOutcome);
   if (out.isTerminal && !session.csv)
     for (const line of formatSections(
-      formatReviewSections(buildReview({ effects, outcome }), { values: true }),
+      formatReviewSections(buildReviewSections({ effects, outcome }), { values: true }),
     ))
       await out.line(line);
   else await showAsTable(session, rawEffects);
@@ -60,7 +60,7 @@ function formatMinions({ minions, count, new_minion }: Row): string {
 
 /** Formats a value as JSON, unless only an outline can express it. */
 function formatSide(side: Value | undefined): string {
-  const outline = effectSideToOutline(side);
+  const outline = effectValueToOutline(side);
   if (outline === undefined) return '';
   const plain = outlineToValue(outline);
   return plain === undefined ? formatOutline(outline) : stringifyOrdered(plain);

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
-import { inferReason } from '@colonnade/api-client/legacy-reasons';
+import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -202,7 +202,7 @@ export async function showImportReport(
 }
 
 function lacksKind({ field, reason, detail }: Report['problems'][number]): boolean {
-  return field === 'kind' && (reason ?? inferReason(detail)?.reason) === 'missing_field';
+  return field === 'kind' && (reason ?? inferReasonFromMessage(detail)?.reason) === 'missing_field';
 }
 
 function formatJsonCell(value: Value | undefined): string {

@@ -8,7 +8,7 @@ import {
   ENROLL_OPTIONS,
   saveCredentials,
 } from '../host/token-files.ts';
-import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 import { formatAge } from '../terminal/times.ts';
@@ -147,7 +147,7 @@ export const MASTER_COMMANDS = [
       ...options,
       'clear-envs': { help: 'remove all environments' },
       ...IF_MATCH_OPTION,
-      ...LOSS_OPTION,
+      ...ACCEPT_LOSS_OPTION,
     },
     examples: [['master set salt-east --env prod --env stage', 'two environments']],
     calls: ['PUT /masters/:id'],

@@ -1,18 +1,18 @@
-import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, matchesGlob, pluralize } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import { buildConditionalHeaders, readModifyWrite } from '../api-command.ts';
-import { type Arguments, defineCommand, type Options } from '../command.ts';
+import { defineCommand, type ParsedArguments, type ParsedOptions } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
 import { readTextFile } from '../terminal/input.ts';
-import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirmEffect } from '../terminal/prompt.ts';
 import { formatValue, showTableIfAny } from '../terminal/results.ts';
-import { planStopLifting } from './minion-stops.ts';
-import { type ModelMinion, readGrantedPillars, readModelMinion } from './model-minion.ts';
+import { planCollectionsToLiftStops } from './minion-stops.ts';
+import { type MinionToCopy, readMinionToCopy, readPillarsInheritedFromCollections } from './model-minion.ts';
 
 const ARGS = {
   master: { help: 'logical master, or a glob' },
@@ -21,7 +21,7 @@ const ARGS = {
 const OPTIONS = {
   collection: { value: 'ID', repeat: true, required: true, help: 'a collection; repeatable' },
   'dry-run': { help: 'only list and check the changes' },
-  ...LOSS_OPTION,
+  ...ACCEPT_LOSS_OPTION,
 } as const;
 const ADD_OPTIONS = {
   ...OPTIONS,
@@ -34,8 +34,8 @@ const BULK_HELP =
 const MAX_PREVIEWED_MINIONS = 100;
 
 type MembershipInput = {
-  args: Arguments<typeof ARGS>;
-  options: Options<typeof OPTIONS> & { like?: string | undefined };
+  args: ParsedArguments<typeof ARGS>;
+  options: ParsedOptions<typeof OPTIONS> & { like?: string | undefined };
 };
 type Action = 'add' | 'remove';
 /** `etag` is undefined if the minion is not registered yet. */
@@ -128,7 +128,7 @@ async function changeMany(
   const { collection, like, 'dry-run': dryRun, yes } = options;
   for (const id of collection) await session.api().call('GET /collections/:id', { params: { id } });
   if (like !== undefined && isGlob(args.master)) throw usageError('--like needs one master, not a glob');
-  const model = like === undefined ? undefined : await readModelMinion(session.api(), args.master, like);
+  const model = like === undefined ? undefined : await readMinionToCopy(session.api(), args.master, like);
   for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
   const liftingCollections =
@@ -169,7 +169,7 @@ async function changeMany(
 /** Returns, by minion, the further collections that lift its stops. */
 async function findLiftingCollectionsByMinion(
   session: Session,
-  model: ModelMinion,
+  model: MinionToCopy,
   minions: readonly Target[],
   added: readonly string[],
 ) {
@@ -177,7 +177,7 @@ async function findLiftingCollectionsByMinion(
   for (const minion of minions) {
     const explicitCollections = applyAction('add', [...model.collections, ...minion.collections], added);
     const { collections, warnings } = await retryIfRateLimited(session, () =>
-      planStopLifting(session.api(), model, minion, explicitCollections),
+      planCollectionsToLiftStops(session.api(), model, minion, explicitCollections),
     );
     for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
     liftingCollections.set(minion.id, collections);
@@ -191,7 +191,7 @@ async function confirmSecrets(session: Session, changes: readonly MembershipChan
     after.filter((id) => !before.includes(id)),
   );
   const { secrets } = await retryIfRateLimited(session, () =>
-    readGrantedPillars(session.api(), joinedCollections),
+    readPillarsInheritedFromCollections(session.api(), joinedCollections),
   );
   if (secrets.length === 0) return;
   const text = `The new collections grant these secrets: ${secrets.join(', ')}`;
@@ -218,7 +218,7 @@ async function readTargets(
 async function selectMinions(
   session: Session,
   { master, id: ids }: MembershipInput['args'],
-): Promise<ResponseItem<'GET /minions'>[]> {
+): Promise<ListResponseItem<'GET /minions'>[]> {
   const lines = ids.includes('-')
     ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
     : [];

@@ -1,7 +1,7 @@
-import type { ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, formatQuantity } from '@colonnade/contracts';
 import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
-import { defineCommand, type Options } from '../command.ts';
+import { defineCommand, type ParsedOptions } from '../command.ts';
 import { EXIT, getExitCode, usageError } from '../errors.ts';
 import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
@@ -38,8 +38,8 @@ const PER_MINION_ERROR_CODES: readonly ErrorCode[] = [
   'unprocessable',
 ];
 
-type Minion = ResponseItem<'GET /minions'>;
-type DeleteOptions = Options<typeof OPTIONS>;
+type Minion = ListResponseItem<'GET /minions'>;
+type DeleteOptions = ParsedOptions<typeof OPTIONS>;
 /** `isGone` means that the key has been gone for the whole span. */
 type DeletionStep = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
 

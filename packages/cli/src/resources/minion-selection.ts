@@ -6,7 +6,7 @@ import type { Session } from '../session.ts';
 type Api = ReturnType<Session['api']>;
 type Selection = Omit<OperationQuery<'GET /minions'>, 'limit' | 'cursor'>;
 
-export function readMinions(
+export function fetchMinionPage(
   api: Api,
   { master, search, ...filter }: Selection,
   { limit, cursor }: { limit: number; cursor: string | undefined },
@@ -54,8 +54,8 @@ async function isScoped(api: Api): Promise<boolean> {
 
 /** A page can be empty without being the last. */
 async function hasMinion(api: Api, selection: Selection): Promise<boolean> {
-  let page = await readMinions(api, selection, { limit: 1, cursor: undefined });
+  let page = await fetchMinionPage(api, selection, { limit: 1, cursor: undefined });
   while (page.items.length === 0 && page.next_cursor !== null)
-    page = await readMinions(api, selection, { limit: LIMITS.pageRows, cursor: page.next_cursor });
+    page = await fetchMinionPage(api, selection, { limit: LIMITS.pageRows, cursor: page.next_cursor });
   return page.items.length > 0;
 }

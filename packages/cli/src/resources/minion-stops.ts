@@ -1,7 +1,11 @@
 // The part of `minion add --like` that deals with the stops of an export.
-import type { Api } from '@colonnade/api-client';
-import { isStopName, STOP_PILLAR } from '@colonnade/contracts';
-import { type ModelMinion, type Pillar, readGrantedPillars } from './model-minion.ts';
+import type { TypedApiClient } from '@colonnade/api-client';
+import { EXPORT_STOP_PILLAR, isExportStopPillarName } from '@colonnade/contracts';
+import {
+  type MinionToCopy,
+  type PillarSearchItem,
+  readPillarsInheritedFromCollections,
+} from './model-minion.ts';
 
 /** How the export ends the name of a collection that holds a single host's file. */
 const SINGLE_HOST_SUFFIX = ' (one host)';
@@ -21,9 +25,9 @@ type Minion = {
  * warnings describe the stops that remain.
  * @param explicitCollections the minion's explicit memberships, including the copied ones
  */
-export async function planStopLifting(
-  api: Api,
-  model: ModelMinion,
+export async function planCollectionsToLiftStops(
+  api: TypedApiClient,
+  model: MinionToCopy,
   minion: Minion,
   explicitCollections: string[],
 ) {
@@ -92,7 +96,7 @@ function adviseWithoutGrains(
  * those of its later collections that have the same pillars.
  */
 async function withOverrides(
-  api: Api,
+  api: TypedApiClient,
   minion: Minion,
   liftingCollections: readonly string[],
 ): Promise<string[]> {
@@ -100,8 +104,8 @@ async function withOverrides(
   const overridingNames = new Set<string>();
   for (const id of [...new Set([...liftingCollections, ...(minion.rule_collections ?? [])])].sort()) {
     if (joinedCollections.length === 0 && !liftingCollections.includes(id)) continue;
-    const { pillars } = await readGrantedPillars(api, [id]);
-    const names = pillars.map(({ name }) => name).filter((name) => !isStopName(name));
+    const { pillars } = await readPillarsInheritedFromCollections(api, [id]);
+    const names = pillars.map(({ name }) => name).filter((name) => !isExportStopPillarName(name));
     if (!liftingCollections.includes(id) && !names.some((name) => overridingNames.has(name))) continue;
     joinedCollections.push(id);
     for (const name of names) overridingNames.add(name);
@@ -109,31 +113,36 @@ async function withOverrides(
   return joinedCollections;
 }
 
-async function readStops(api: Api, { master }: ModelMinion, { id }: Minion, collections: string[]) {
+async function readStops(
+  api: TypedApiClient,
+  { master }: MinionToCopy,
+  { id }: Minion,
+  collections: string[],
+) {
   const body = { master, minion_id: id, collections, with_rules: true };
   const { keys } = await api.call('POST /explain/preview', { body });
   return keys
     .map(({ name, fields = [] }) => ({ name, reasons: fields.flatMap(({ fault }) => fault ?? []) }))
-    .filter(({ name, reasons }) => isStopName(name) && reasons.length > 0);
+    .filter(({ name, reasons }) => isExportStopPillarName(name) && reasons.length > 0);
 }
 
 /** Every minion and every stop of one command needs the same collections. */
-const filesByModel = new WeakMap<ModelMinion, { fileCollections: string[]; pillars: Pillar[] }>();
+const filesByModel = new WeakMap<MinionToCopy, { fileCollections: string[]; pillars: PillarSearchItem[] }>();
 
-async function readFileCollections(api: Api, model: ModelMinion) {
+async function readFileCollections(api: TypedApiClient, model: MinionToCopy) {
   const fileCollections: string[] = [];
   for (const id of model.byRule.filter((collectionId) => collectionId.startsWith(`${model.master}.sls.`)))
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(SINGLE_HOST_SUFFIX))
       fileCollections.push(id);
-  const { pillars } = await readGrantedPillars(api, fileCollections);
+  const { pillars } = await readPillarsInheritedFromCollections(api, fileCollections);
   filesByModel.set(model, { fileCollections, pillars });
   return { fileCollections, pillars };
 }
 
 /** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
 async function findLiftingCollections(
-  api: Api,
-  model: ModelMinion,
+  api: TypedApiClient,
+  model: MinionToCopy,
   minion: Minion,
   stop: string,
 ): Promise<string[]> {
@@ -141,20 +150,21 @@ async function findLiftingCollections(
   const liftingCollections = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);
-  if (stop !== `${STOP_PILLAR}/top` || liftingCollections.length === 0) return liftingCollections;
+  if (stop !== `${EXPORT_STOP_PILLAR}/top` || liftingCollections.length === 0) return liftingCollections;
   const presentFiles = new Set(minion.rule_collections?.map(getFilePrefix));
   return fileCollections.filter((id) => !presentFiles.has(getFilePrefix(id)));
 }
 
 /** A grain such as a serial number can give a minion a collection to itself, whose secrets are then its own. */
 async function isPossiblyPersonal(
-  api: Api,
-  { master }: ModelMinion,
+  api: TypedApiClient,
+  { master }: MinionToCopy,
   ids: readonly string[],
 ): Promise<boolean> {
   for (const collection of ids) {
     const { items } = await api.call('GET /minions', { query: { master, collection, limit: '2' } });
-    if (items.length < 2 && (await readGrantedPillars(api, [collection])).secrets.length > 0) return true;
+    if (items.length < 2 && (await readPillarsInheritedFromCollections(api, [collection])).secrets.length > 0)
+      return true;
   }
   return false;
 }

@@ -16,7 +16,7 @@ import {
   showResult,
   showResultWithWarnings,
 } from '../terminal/results.ts';
-import { checkEmptyMinionList, readMinions } from './minion-selection.ts';
+import { checkEmptyMinionList, fetchMinionPage } from './minion-selection.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
 
@@ -206,7 +206,7 @@ export const MINION_COMMANDS = [
       } as const;
       let isEmpty = true;
       const read = async (pageRequest: { limit: number; cursor: string | undefined }) => {
-        const page = await readMinions(session.api(), selection, pageRequest);
+        const page = await fetchMinionPage(session.api(), selection, pageRequest);
         isEmpty &&= page.items.length === 0;
         if (isEmpty && page.next_cursor === null) await checkEmptyMinionList(session, selection);
         return page;

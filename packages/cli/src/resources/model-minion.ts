@@ -1,28 +1,28 @@
-import type { Api, OperationResponse } from '@colonnade/api-client';
+import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import {
   ColonnadeError,
   collectionEnv,
-  isStopName,
+  isExportStopPillarName,
   LIMITS,
   minionEnv,
-  STOPS_MARKER,
+  STOPS_COLLECTION_SUFFIX,
 } from '@colonnade/contracts';
 import {
   describeFieldPath,
   getGeneratedPillarName,
-  isGeneratedName,
+  isGeneratedPillarName,
   listMarkers,
 } from '@colonnade/value/outline';
 
-export type Pillar = OperationResponse<'POST /pillars/search'>['items'][number];
-export type ModelMinion = Awaited<ReturnType<typeof readModelMinion>>;
+export type PillarSearchItem = OperationResponse<'POST /pillars/search'>['items'][number];
+export type MinionToCopy = Awaited<ReturnType<typeof readMinionToCopy>>;
 
 /**
  * Reads the memberships that `minion add --like` copies, with warnings about the ways in which a copy can differ from
  * what the minion needs.
  * @throws ColonnadeError `not_found`
  */
-export async function readModelMinion(api: Api, master: string, id: string) {
+export async function readMinionToCopy(api: TypedApiClient, master: string, id: string) {
   const minion = await api.call('GET /masters/:master/minions/:id', { params: { master, id } });
   const { collections, rule_collections: byRule = [] } = minion;
   const collectionsWithRules: string[] = [];
@@ -37,12 +37,12 @@ export async function readModelMinion(api: Api, master: string, id: string) {
   const caveats = [
     [
       `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,
-      names.filter((name) => !isGeneratedName(name) && !isStopName(name)).sort(),
+      names.filter((name) => !isGeneratedPillarName(name) && !isExportStopPillarName(name)).sort(),
     ],
     ['these collections are copied even if a minion does not match their rules', collectionsWithRules],
     [
       `these secrets may belong to ${id} alone, which an older export can't tell (export again with restructure=True)`,
-      (await readGrantedPillars(api, legacyCollections)).secrets,
+      (await readPillarsInheritedFromCollections(api, legacyCollections)).secrets,
     ],
   ] as const;
   const warnings = caveats.flatMap(([message, subjects]) =>
@@ -51,9 +51,9 @@ export async function readModelMinion(api: Api, master: string, id: string) {
   return { master, id, collections, byRule, hasStops, warnings };
 }
 
-async function readHasStops(api: Api, master: string): Promise<boolean> {
+async function readHasStops(api: TypedApiClient, master: string): Promise<boolean> {
   try {
-    await api.call('GET /collections/:id', { params: { id: master + STOPS_MARKER } });
+    await api.call('GET /collections/:id', { params: { id: master + STOPS_COLLECTION_SUFFIX } });
     return true;
   } catch (error) {
     // A token that is limited to some collections can still copy those.
@@ -63,8 +63,11 @@ async function readHasStops(api: Api, master: string): Promise<boolean> {
 }
 
 /** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
-export async function readGrantedPillars(api: Api, collections: readonly string[]) {
-  const pillars: Pillar[] = [];
+export async function readPillarsInheritedFromCollections(
+  api: TypedApiClient,
+  collections: readonly string[],
+) {
+  const pillars: PillarSearchItem[] = [];
   const ids = new Set(collections);
   // The loop also visits the ancestors that it adds. They leave out any that the token can't read.
   for (const id of ids) {
@@ -75,13 +78,13 @@ export async function readGrantedPillars(api: Api, collections: readonly string[
   return { pillars, secrets: [...new Set(pillars.flatMap(listSecretPaths))].sort() };
 }
 
-async function readScope(api: Api, scope: string, cursor?: string): Promise<Pillar[]> {
+async function readScope(api: TypedApiClient, scope: string, cursor?: string): Promise<PillarSearchItem[]> {
   const body = { scopes: [scope], limit: BigInt(LIMITS.pageRows), ...(cursor && { cursor }) };
   const { items, next_cursor: next } = await api.call('POST /pillars/search', { body });
   return next ? [...items, ...(await readScope(api, scope, next))] : items;
 }
 
-function listSecretPaths({ name, outline, is_secret }: Pillar): string[] {
+function listSecretPaths({ name, outline, is_secret }: PillarSearchItem): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
   return listMarkers(outline)
     .filter(({ tag, marker }) =>

@@ -18,7 +18,7 @@ import {
   outlineToValue,
   parsePath,
 } from '@colonnade/value/outline';
-import type { OptionSpec, Options } from '../command.ts';
+import type { OptionSpec, ParsedOptions } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { readPillarValue, type ValueOptions } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
@@ -41,7 +41,7 @@ export const FIELD_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 type MarkerName = keyof typeof MARKER_OPTIONS;
-type ContentOptions = ValueOptions & Options<typeof MARKER_OPTIONS> & { secret: boolean };
+type ContentOptions = ValueOptions & ParsedOptions<typeof MARKER_OPTIONS> & { secret: boolean };
 
 const MARKER_NAMES = Object.keys(MARKER_OPTIONS) as MarkerName[];
 const VALUE_NAMES = ['value', 'value-file', 'as', 'secret'] as const;
@@ -107,7 +107,7 @@ export function asSecretFields(out: Output, outline: Value): Value {
  * Builds the `value` or `outline` for a new pillar.
  * @throws the same errors as `askForSecrets`
  */
-export async function buildNewContent(
+export async function buildNewPillarContent(
   out: Output,
   content: Value,
   { secret, hidden }: Record<'secret' | 'hidden', boolean>,

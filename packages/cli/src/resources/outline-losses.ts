@@ -23,14 +23,14 @@ function findMarkersByTag(outline: Value, tag: FoundMarker['tag']): FoundMarker[
 }
 
 /** Describes the secret fields and generated values that a write would lose, as phrases to follow the word "drop". */
-export function describeOutlineLosses(before: Value, after: Value): string[] {
+export function describeDroppedSecrets(before: Value, after: Value): string[] {
   const ids = new Set(findMarkersByTag(after, '!sealed').map(({ marker }) => getMarkerContent(marker)));
   const rewritten = new Set(findMarkersByTag(after, '!secret').map(({ path }) => formatFieldPath(path)));
   const fields = findMarkersByTag(before, '!sealed').filter(
     ({ path, marker }) => !ids.has(getMarkerContent(marker)) && !rewritten.has(formatFieldPath(path)),
   );
-  const droppedRecipes = findRecipesOnlyIn(before, after);
-  const addedRecipes = findRecipesOnlyIn(after, before);
+  const droppedRecipes = findGenerateMarkersOnlyIn(before, after);
+  const addedRecipes = findGenerateMarkersOnlyIn(after, before);
   const replacementText =
     addedRecipes.length === 0 ? '' : `, and generate a new one at ${formatMarkerPaths(addedRecipes)}`;
   return [
@@ -44,7 +44,7 @@ export function describeOutlineLosses(before: Value, after: Value): string[] {
 /**
  * Finds the recipes that `other` lacks. A generated value survives as long as its path, `type` and `per` are unchanged.
  */
-export function findRecipesOnlyIn(outline: Value, other: Value): FoundMarker[] {
+export function findGenerateMarkersOnlyIn(outline: Value, other: Value): FoundMarker[] {
   const getRecipeKey = ({ path, marker }: FoundMarker) => {
     const { type = null, per = null } = getRecipe(marker);
     return stringifyCanonical([formatFieldPath(path), type, per]);
@@ -65,9 +65,9 @@ export function sealsPlainValue(before: Value, after: Value): boolean {
 }
 
 /** Finds the secret fields and generated values of an earlier outline that have since been replaced or removed. */
-export function findRevivedMarkers(earlier: Value, current: Value): FoundMarker[] {
+export function findSupersededSecretMarkers(earlier: Value, current: Value): FoundMarker[] {
   const ids = new Set(listSealedFields(current).map(({ id }) => id));
-  const recipes = new Set(findRecipesOnlyIn(earlier, current).map(({ marker }) => marker));
+  const recipes = new Set(findGenerateMarkersOnlyIn(earlier, current).map(({ marker }) => marker));
   return listMarkers(earlier).filter(
     ({ marker }) => recipes.has(marker) || listSealedFields(marker).some(({ id }) => !ids.has(id)),
   );

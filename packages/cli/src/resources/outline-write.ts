@@ -1,5 +1,5 @@
-import { ColonnadeError, formatQuantity, getLongCertificateWarnings } from '@colonnade/contracts';
-import { describeValue, type Value, type ValueObject } from '@colonnade/value';
+import { ColonnadeError, formatQuantity, getCertificateLifetimeWarnings } from '@colonnade/contracts';
+import { describeValueShape, type Value, type ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
   findField,
@@ -19,8 +19,8 @@ import { confirm } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { askForSecrets } from './outline-input.ts';
 import {
-  describeOutlineLosses,
-  findRecipesOnlyIn,
+  describeDroppedSecrets,
+  findGenerateMarkersOnlyIn,
   formatMarkerPaths,
   sealsPlainValue,
 } from './outline-losses.ts';
@@ -86,7 +86,7 @@ export async function writeOutline(
 ): Promise<void> {
   const { out } = session;
   const before = isWholeSecret(pillar) ? null : requirePillarOutline(pillar);
-  const losses = describeOutlineLosses(before, desired);
+  const losses = describeDroppedSecrets(before, desired);
   if (losses.length > 0) await confirm(`drop ${losses.join(', and ')}`, yes);
   const outline = stripGeneratedState(await askForSecrets(desired, before));
   if (sealsPlainValue(before, outline)) await confirmLoss(out, describeHistoryLoss(pillar.name), yes);
@@ -97,12 +97,13 @@ export async function writeOutline(
     : session.api().call('PUT /pillars/:pid', { ...request, body: { value } }));
   await showResult(session, updatedPillar, getPillarFields);
   printSecretFieldNotes(out, outline, before);
-  warnAboutCertificates(out, updatedPillar, before);
+  warnAboutLongLivedCertificates(out, updatedPillar, before);
 }
 
 /** @param before the pillar's previous outline, or undefined for a new pillar */
-export function warnAboutCertificates(out: Output, { name, outline }: Pillar, before?: Value): void {
-  for (const warning of getLongCertificateWarnings(name, before, outline)) out.note(`warning: ${warning}`);
+export function warnAboutLongLivedCertificates(out: Output, { name, outline }: Pillar, before?: Value): void {
+  for (const warning of getCertificateLifetimeWarnings(name, before, outline))
+    out.note(`warning: ${warning}`);
 }
 
 export function describeHistoryLoss(name: string) {
@@ -116,12 +117,12 @@ export function printSecretFieldNotes(out: Output, outline: Value, before: Value
     const label = path.length === 0 ? 'the secret' : `the secret field ${describeFieldPath(path)}`;
     out.note(content === null ? `${label} is unchanged` : `${label} is saved: ${describeScalar(content)}`);
   }
-  const addedRecipes = findRecipesOnlyIn(outline, before);
+  const addedRecipes = findGenerateMarkersOnlyIn(outline, before);
   if (addedRecipes.length > 0) out.note(`newly generated: ${formatMarkerPaths(addedRecipes)}`);
 }
 
 function describeScalar(scalar: Value): string {
   if (getMarkerTag(scalar) !== '!binary')
-    return getMarkerTag(scalar) === '!int' ? 'number' : describeValue(scalar);
+    return getMarkerTag(scalar) === '!int' ? 'number' : describeValueShape(scalar);
   return `binary, ${formatQuantity(Buffer.byteLength(String(getMarkerContent(scalar as ValueObject)), 'base64'), 'byte')}`;
 }

@@ -1,7 +1,7 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import {
-  AUDIT_KINDS,
+  AUDIT_OUTCOME_KINDS,
   describeHealthProblem,
   describeMissingAuditFiles,
   formatQuantity,
@@ -13,7 +13,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
-import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
   formatTarget,
   formatValue,
@@ -54,7 +54,7 @@ const CHANGE_COLUMNS = {
   AFTER: formatValueCell,
 } as const;
 
-export const OVERVIEW_COMMANDS = [
+export const AUDIT_HEALTH_IMPACT_COMMANDS = [
   defineCommand({
     path: 'audit list',
     summary: 'list completed requests from the audit log over HTTP, newest first',
@@ -64,7 +64,7 @@ export const OVERVIEW_COMMANDS = [
       ...QUERY_OPTIONS,
       kind: {
         value: 'KIND',
-        choices: [...AUDIT_KINDS, 'notable'],
+        choices: [...AUDIT_OUTCOME_KINDS, 'notable'],
         help: 'only this outcome; notable means everything except read',
       },
       ...LIMIT_OPTION,
@@ -147,7 +147,7 @@ export const OVERVIEW_COMMANDS = [
   defineApiCommand('minion changes', {
     summary: 'list the changes to a minion’s scopes, newest first',
     args: { master: { help: 'logical master' }, id: { help: 'minion' } },
-    options: TIME_OPTIONS,
+    options: TIME_RANGE_OPTIONS,
     examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
     calls: 'GET /masters/:master/minions/:id/changes',
     query: ({ options }) => parseTimeRange(options),

@@ -1,4 +1,4 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import {
   describeFieldPath,
@@ -14,7 +14,7 @@ import { parsePathOption } from './outline-input.ts';
  * the reveal was refused for another reason.
  */
 export async function toPerMinionValueError(
-  api: Api,
+  api: TypedApiClient,
   pid: string,
   field: string,
   error: unknown,

@@ -11,7 +11,7 @@ import {
   parseUserInput,
   type Value,
   ValueError,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value';
 import {
   checkOutline,
@@ -23,7 +23,7 @@ import {
 } from '@colonnade/value/outline';
 import { createTwoFilesPatch } from 'diff';
 import { defineCommand } from '../command.ts';
-import { refusalError } from '../errors.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { warnAboutOutlineRespellings } from '../terminal/input.ts';
@@ -62,7 +62,7 @@ export const pillarEditCommand = defineCommand({
         'the file is empty, so nothing was stored; for no value, write null',
       );
     warnAboutOutlineRespellings(session.out, pillar.name, edited);
-    if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
+    if (valuesEqualWithKeyOrder(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
       if (error instanceof ProposalCreated) throw error;
       const file = draft.keep();
@@ -111,11 +111,11 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
-          throw refusalError(
+          throw usageErrorWithoutHelp(
             'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
           );
         shouldKeep = true;
-        throw refusalError(`the YAML is not a valid value; your edits are saved in ${file}`);
+        throw usageErrorWithoutHelp(`the YAML is not a valid value; your edits are saved in ${file}`);
       }
     },
     keep() {
@@ -168,5 +168,7 @@ async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
     child.once('exit', resolve);
   });
   if (code !== 0)
-    throw refusalError(`the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`);
+    throw usageErrorWithoutHelp(
+      `the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`,
+    );
 }

@@ -13,7 +13,7 @@ import {
 import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import type { Session } from '../session.ts';
-import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss } from '../terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { FIELD_OPTION, parsePathOption } from './outline-input.ts';
@@ -39,7 +39,7 @@ export const PILLAR_SEALING_COMMANDS = [
     details:
       'The plain values in the pillar’s history are permanently removed. If the field is a mapping or a list, each value in it becomes a secret field.',
     args: PILLAR_ARGUMENT,
-    options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...IF_MATCH_OPTION, ...LOSS_OPTION },
+    options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...IF_MATCH_OPTION, ...ACCEPT_LOSS_OPTION },
     examples: [
       ['pillar seal db_password --collection shop', 'by name and target'],
       ['pillar seal postgres --collection shop --field user', 'one field; the others stay readable'],

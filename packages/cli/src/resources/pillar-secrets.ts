@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import {
-  describeValue,
+  describeValueShape,
   describeValueType,
   getValueType,
   stringifyOrdered,
@@ -25,8 +25,13 @@ import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { readPillarValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
-import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
+import {
+  readPillarValue,
+  SECRET_INPUT_HELP,
+  VALUE_FILE_OPTIONS,
+  type ValueOptions,
+} from '../terminal/input.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss } from '../terminal/losses.ts';
 import { confirm } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { asSecretFields, FIELD_OPTION, parsePathOption } from './outline-input.ts';
@@ -53,9 +58,15 @@ export const PILLAR_SECRET_COMMANDS = [
   defineCommand({
     path: 'pillar replace',
     summary: 'replace the value of a secret in one step',
-    details: `The secret keeps its pid and target. A secret or field keeps its type if the input is JSON of that type. ${SECRET_DETAILS}`,
+    details: `The secret keeps its pid and target. A secret or field keeps its type if the input is JSON of that type. ${SECRET_INPUT_HELP}`,
     args: PILLAR_ARGUMENT,
-    options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
+    options: {
+      ...TARGET_OPTIONS,
+      ...FIELD_OPTION,
+      ...VALUE_FILE_OPTIONS,
+      ...IF_MATCH_OPTION,
+      ...ACCEPT_LOSS_OPTION,
+    },
     examples: [
       ['pillar replace db_password --collection shop', 'prompt for the value without echoing it'],
       ['pillar replace tls_key --collection shop --value-file tls.key', 'a string from a file'],
@@ -167,7 +178,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
   await showResult(session, response, getPillarFields);
   const oldTypeSuffix =
     oldType === undefined || oldType === getValueType(value) ? '' : `; it was ${describeValueType(oldType)}`;
-  if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${oldTypeSuffix}`);
+  if (!isSealed) session.out.note(`the secret is saved: ${describeValueShape(value)}${oldTypeSuffix}`);
 }
 
 async function replaceField(

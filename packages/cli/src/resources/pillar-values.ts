@@ -1,5 +1,5 @@
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
-import { describeValue, stringifyOrdered, type Value } from '@colonnade/value';
+import { describeValueShape, stringifyOrdered, type Value } from '@colonnade/value';
 import {
   describeFieldPath,
   findField,
@@ -17,12 +17,17 @@ import { defineCommand } from '../command.ts';
 import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { PLAIN_VALUE_OPTION, printNameWarning, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
+import {
+  INLINE_VALUE_OPTION,
+  VALUE_FILE_OPTIONS,
+  VALUE_INPUT_HELP,
+  warnIfConfusableName,
+} from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import {
   asSecretFields,
-  buildNewContent,
+  buildNewPillarContent,
   FIELD_OPTION,
   listContentOptions,
   MARKER_OPTIONS,
@@ -36,7 +41,7 @@ import {
   readPillar,
   requireField,
   requirePillarOutline,
-  warnAboutCertificates,
+  warnAboutLongLivedCertificates,
   writeOutline,
 } from './outline-write.ts';
 import { warnAboutStringField } from './secret-type.ts';
@@ -49,13 +54,13 @@ const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through ref
 export const PILLAR_VALUE_COMMANDS = [
   defineApiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
-    details: `${VALUE_DETAILS} ${TAG_DETAILS}`,
+    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS}`,
     args: { name: { help: 'the key under which minions receive it' } },
     options: {
       ...TARGET_OPTIONS,
       secret: { help: 'encrypt the value before it is stored' },
-      ...PLAIN_VALUE_OPTION,
-      ...VALUE_OPTIONS,
+      ...INLINE_VALUE_OPTION,
+      ...VALUE_FILE_OPTIONS,
       ...MARKER_OPTIONS,
       ...HIDDEN_OPTION,
     },
@@ -76,15 +81,16 @@ export const PILLAR_VALUE_COMMANDS = [
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
-      printNameWarning(out, name);
+      warnIfConfusableName(out, name);
       const content = await readPillarContent(out, options, !options.secret);
-      return { ...target, name, ...(await buildNewContent(out, content, options)) };
+      return { ...target, name, ...(await buildNewPillarContent(out, content, options)) };
     },
     async print(session, pillar, _input, { value = null, is_secret, outline = null }) {
       await showResult(session, pillar, getPillarFields);
-      if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
+      if (is_secret && !hasEncMarker(value))
+        session.out.note(`the secret is saved: ${describeValueShape(value)}`);
       printSecretFieldNotes(session.out, outline, null);
-      warnAboutCertificates(session.out, pillar);
+      warnAboutLongLivedCertificates(session.out, pillar);
     },
   }),
   defineApiCommand('pillar get', {
@@ -115,14 +121,14 @@ export const PILLAR_VALUE_COMMANDS = [
   defineCommand({
     path: 'pillar set',
     summary: 'change the value of a pillar or one of its fields',
-    details: `${VALUE_DETAILS} ${TAG_DETAILS} The command asks before dropping a secret field or a generated value. To change a secret, use "pillar replace". On its own, --hidden or --visible keeps the value and reads no input.`,
+    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} The command asks before dropping a secret field or a generated value. To change a secret, use "pillar replace". On its own, --hidden or --visible keeps the value and reads no input.`,
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
       ...FIELD_OPTION,
       secret: { help: 'with --field: encrypt the field' },
-      ...PLAIN_VALUE_OPTION,
-      ...VALUE_OPTIONS,
+      ...INLINE_VALUE_OPTION,
+      ...VALUE_FILE_OPTIONS,
       ...MARKER_OPTIONS,
       ...HIDDEN_OPTION,
       visible: { help: 'deliver a hidden pillar to minions again; requires the secret:reveal permission' },

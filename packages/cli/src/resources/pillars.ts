@@ -1,18 +1,18 @@
-import type { Api, OperationBody } from '@colonnade/api-client';
+import type { OperationBody, TypedApiClient } from '@colonnade/api-client';
 import { formatQuantity, TGT_TYPES } from '@colonnade/contracts';
-import { GENERATED_PREFIX } from '@colonnade/value/outline';
+import { GENERATED_PILLAR_PREFIX } from '@colonnade/value/outline';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { printNameWarning } from '../terminal/input.ts';
-import { parseTimeOption, TIME_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
+import { warnIfConfusableName } from '../terminal/input.ts';
+import { parseTimeOption, TIME_RANGE_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
 import {
   getPillarFields,
   LIMIT_OPTION,
   PILLAR_COLUMNS,
   type Pillar,
-  SECRET_COLUMN,
+  SECRECY_COLUMN,
   showPages,
   showTable,
   TARGET_COLUMN,
@@ -146,7 +146,7 @@ export const PILLAR_COMMANDS = [
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     body({ args: { name } }, out) {
-      printNameWarning(out, name);
+      warnIfConfusableName(out, name);
       return { name };
     },
     fields: getPillarFields,
@@ -170,7 +170,7 @@ export const PILLAR_COMMANDS = [
       },
       'created-by': { value: 'USER', help: 'only pillars that this user created' },
       'updated-by': { value: 'USER', help: 'only pillars that this user changed last' },
-      ...TIME_OPTIONS,
+      ...TIME_RANGE_OPTIONS,
       ...LIMIT_OPTION,
     },
     examples: [
@@ -217,7 +217,7 @@ async function showMatchingPillars<Name extends SearchOperation>(
         },
       });
       const items = response.items.filter(
-        (pillar) => !(hidesGenerated && pillar.name.startsWith(GENERATED_PREFIX)),
+        (pillar) => !(hidesGenerated && pillar.name.startsWith(GENERATED_PILLAR_PREFIX)),
       );
       hiddenCount += response.items.length - items.length;
       return { ...response, items };
@@ -241,7 +241,7 @@ function compareStrings(a: string, b: string): number {
  * share a scope, so whole scopes are read at once.
  */
 async function fetchPillarsByPid(
-  api: Api,
+  api: TypedApiClient,
   summaries: readonly { pid: string }[],
 ): Promise<Map<string, Pillar>> {
   const pillarsByPid = new Map<string, Pillar>();
@@ -280,6 +280,6 @@ async function showCollectionPillars(
     matches.filter(({ is_secret }) => is_secret),
   );
   const rows = matches.map((pillar) => secrets.get(pillar.pid) ?? pillar);
-  await showTable(session, rows, { PID: 'pid', NAME: 'name', SECRET: SECRET_COLUMN });
+  await showTable(session, rows, { PID: 'pid', NAME: 'name', SECRET: SECRECY_COLUMN });
   if (response.pillars_more) session.out.note('the list is incomplete: there are more pillars');
 }

@@ -1,5 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { buildAppliedReview, buildReview } from '@colonnade/api-client/review-sections';
+import { buildAppliedReviewSections, buildReviewSections } from '@colonnade/api-client/review-sections';
 import {
   decodeTree,
   formatQuantity,
@@ -9,7 +9,7 @@ import {
   zProposalPlan,
   zProposalView,
 } from '@colonnade/contracts';
-import { withProtectedMinions } from '@colonnade/value/changes';
+import { restateAsCoverageChange } from '@colonnade/value/changes';
 import { defineApiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -178,7 +178,10 @@ async function showProposal(
   else if (session.isHumanReadable) await showLines(session, proposal, formatHeaderLines);
   else await showResult(session, proposal, getHeaderFields);
   const plan = decodeTree(toTolerantSchema(zProposalPlan), rawPlan);
-  const review = buildReview(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
+  const review = buildReviewSections(
+    plan,
+    proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused',
+  );
   const sections = formatReviewSections(review, { values: true, proposal: proposal.id });
   const digest = plan.problems.length === 0 ? plan.digest : undefined;
   await session.out.line(
@@ -196,7 +199,7 @@ async function showEndedProposal(session: Session, proposal: Proposal): Promise<
   if (proposal.written === undefined) return await showResult(session, proposal, fields);
   await showResult(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
   const { written } = decodeTree(toTolerantSchema(zProposalView), proposal);
-  const sections = formatReviewSections(written ? buildAppliedReview(written) : [], { values: true });
+  const sections = formatReviewSections(written ? buildAppliedReviewSections(written) : [], { values: true });
   const summary = proposal.waiting
     ? `An approver acknowledges it with: colonnade proposal acknowledge ${proposal.id}`
     : 'These changes were written.';
@@ -206,7 +209,7 @@ async function showEndedProposal(session: Session, proposal: Proposal): Promise<
 /** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
 function getEndedFields(proposal: Proposal, isHumanReadable: boolean): OutputField[] {
   const { ended, state } = proposal;
-  const changes = isHumanReadable ? proposal.changes.map(withProtectedMinions) : proposal.changes;
+  const changes = isHumanReadable ? proposal.changes.map(restateAsCoverageChange) : proposal.changes;
   const fields = getProposalFields({ ...proposal, changes }, { withReasons: true });
   if (!isHumanReadable)
     return ended?.how === undefined ? fields : [...fields, ['outcome', describeState(proposal)]];

@@ -1,4 +1,4 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { formatFileScope } from '@colonnade/contracts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import { parseTargetOptions, type TargetOptions } from './target.ts';
@@ -8,7 +8,7 @@ import { parseTargetOptions, type TargetOptions } from './target.ts';
  * @throws ColonnadeError `not_found` | `misconfigured` if several match
  */
 export async function findProposedSecret(
-  api: Api,
+  api: TypedApiClient,
   id: string,
   pillar: string | undefined,
   options: TargetOptions,

@@ -1,7 +1,7 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { ColonnadeError, REPOSITORY_ALLOWANCES, type RepositoryScope } from '@colonnade/contracts';
+import { ColonnadeError, EXTRA_CI_PERMISSIONS, type RepositoryScope } from '@colonnade/contracts';
 import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
-import { defineCommand, type Options } from '../command.ts';
+import { defineCommand, type ParsedOptions } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { type OutputField, showResult } from '../terminal/results.ts';
@@ -114,7 +114,7 @@ export const REPOSITORY_COMMANDS = [
       allow: {
         value: 'WHAT',
         repeat: true,
-        choices: REPOSITORY_ALLOWANCES,
+        choices: EXTRA_CI_PERMISSIONS,
         help: 'also write pillars that control Salt (salt-control), or place secrets (secret-refs); repeatable',
       },
     },
@@ -170,7 +170,7 @@ function parseScopeOptions({
   env,
   collection,
   master,
-}: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
+}: ParsedOptions<typeof SCOPE_OPTIONS>): RepositoryScope[] {
   const scopes: RepositoryScope[] = [
     ...(base || env.includes('base') ? [{ kind: 'root' } as const] : []),
     ...env.filter((id) => id !== 'base').map((id) => ({ kind: 'env', id }) as const),

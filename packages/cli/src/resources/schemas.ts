@@ -2,7 +2,7 @@ import type { OperationResponse } from '@colonnade/api-client';
 import { formatSchemaId } from '@colonnade/contracts';
 import { valueToYaml } from '@colonnade/value';
 import { defineApiCommand } from '../api-command.ts';
-import type { Options } from '../command.ts';
+import type { ParsedOptions } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { readDocument } from '../terminal/input.ts';
@@ -17,7 +17,7 @@ const SCOPE_OPTIONS = {
   collection: { value: 'ID', help: 'the schema for the members of this collection and its descendants' },
 } as const;
 
-type SchemaInput = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
+type SchemaInput = { args: { name: string }; options: ParsedOptions<typeof SCOPE_OPTIONS> };
 
 export const SCHEMA_COMMANDS = [
   defineApiCommand('schema set', {

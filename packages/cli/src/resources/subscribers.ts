@@ -1,9 +1,9 @@
-import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
-import type { PageRequest } from '../terminal/results.ts';
+import type { CursorPageRequest } from '../terminal/results.ts';
 
-type Service = ResponseItem<'GET /services'>;
+type Service = ListResponseItem<'GET /services'>;
 export type Subscription = OperationResponse<'GET /services/:id/subscription'>;
 
 /** Returns undefined if the service has no subscription, or if it was deleted in the meantime. */
@@ -29,9 +29,9 @@ export async function readSubscriptions(
   return subscriptions;
 }
 
-export function readServices(
+export function fetchServicePage(
   session: Session,
-  { limit, cursor }: PageRequest,
+  { limit, cursor }: CursorPageRequest,
 ): Promise<OperationResponse<'GET /services'>> {
   return retryIfRateLimited(session, () =>
     session.api().call('GET /services', { query: { limit: String(limit), cursor } }),

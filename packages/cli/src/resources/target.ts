@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Api, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
-import type { PillarLocation } from '../terminal/results.ts';
+import type { PillarTargetFields } from '../terminal/results.ts';
 
 export const TARGET_OPTIONS = {
   base: { alias: 'root', help: 'target base, which applies to every minion' },
@@ -55,7 +55,8 @@ export const PILLAR_LOOKUP = {
 /** Like `PILLAR_LOOKUP`, but also finds a deleted pillar by name. */
 export const PILLAR_OR_DELETED_LOOKUP = {
   ...PILLAR_LOOKUP,
-  findId: (api: Api, input: Parameters<typeof resolvePid>[1]) => resolvePid(api, input, { orDeleted: true }),
+  findId: (api: TypedApiClient, input: Parameters<typeof resolvePid>[1]) =>
+    resolvePid(api, input, { orDeleted: true }),
 } as const;
 
 type Target =
@@ -103,7 +104,7 @@ function formatTargetChoices({ base, collection, minion }: typeof TARGET_OPTION_
  * @throws ColonnadeError `not_found`
  */
 export async function resolvePid(
-  api: Api,
+  api: TypedApiClient,
   { args: { pillar }, options }: { args: { pillar: string }; options: TargetOptions },
   { orDeleted = false } = {},
 ): Promise<string> {
@@ -128,7 +129,10 @@ export async function resolvePid(
 }
 
 /** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */
-async function findDeleted(api: Api, name: string): Promise<ResponseItem<'GET /history/deleted'>[]> {
+async function findDeleted(
+  api: TypedApiClient,
+  name: string,
+): Promise<ListResponseItem<'GET /history/deleted'>[]> {
   const deletedPillars = await api
     .readAll('GET /history/deleted', { name })
     .catch((error: ColonnadeError) => {
@@ -139,7 +143,7 @@ async function findDeleted(api: Api, name: string): Promise<ResponseItem<'GET /h
 }
 
 /** Returns the target of a pillar or a version, or undefined if it belongs to a task or a template. */
-export function getPillarTarget({ tgt_type, tgt_id, pillarenv }: PillarLocation): Target | undefined {
+export function getPillarTarget({ tgt_type, tgt_id, pillarenv }: PillarTargetFields): Target | undefined {
   if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: pillarenv };
   if (tgt_type === 'collection') return { tgt_type, collection_id: tgt_id };
   const env = parseEnv(pillarenv);
@@ -156,7 +160,7 @@ const MAX_MATCHES_LISTED = 10;
  * Rejects a name without a target, because it may be ambiguous.
  * @throws ColonnadeError `not_found`, listing the options that select each match
  */
-async function rejectBareName(api: Api, name: string): Promise<void> {
+async function rejectBareName(api: TypedApiClient, name: string): Promise<void> {
   const body = { name, limit: BigInt(MAX_MATCHES_LISTED) };
   const page = await api.tryCall('POST /pillars/search', { body });
   const suggestions = page?.items.map(formatTargetOptions) ?? [];
@@ -176,7 +180,7 @@ async function rejectBareName(api: Api, name: string): Promise<void> {
 }
 
 /** Returns the options that, together with its name, identify a pillar. */
-function formatTargetOptions(pillar: PillarLocation & { pid: string }): string {
+function formatTargetOptions(pillar: PillarTargetFields & { pid: string }): string {
   const target = getPillarTarget(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
@@ -185,7 +189,7 @@ function formatTargetOptions(pillar: PillarLocation & { pid: string }): string {
 }
 
 async function findInList(
-  api: Api,
+  api: TypedApiClient,
   target: Exclude<Target, { tgt_type: 'collection' }>,
   name: string,
 ): Promise<string | undefined> {
@@ -195,7 +199,7 @@ async function findInList(
   return items.find(({ tgt_type, pillarenv }) => tgt_type !== 'root' || pillarenv === env)?.pid;
 }
 
-async function findInCollection(api: Api, id: string, name: string): Promise<string | undefined> {
+async function findInCollection(api: TypedApiClient, id: string, name: string): Promise<string | undefined> {
   const { pillars, pillars_more } = await api.call('GET /collections/:id', { params: { id } });
   const match = pillars.find((pillar) => pillar.name === name);
   if (match !== undefined || !pillars_more) return match?.pid;

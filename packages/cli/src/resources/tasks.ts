@@ -5,7 +5,12 @@ import { describeTask, formatTaskState } from '../descriptions/tasks.ts';
 import { usageError } from '../errors.ts';
 import { type MinionRef, resolveMinion } from '../find-master.ts';
 import { assertCanCreateFiles, saveToken } from '../host/token-files.ts';
-import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
+import {
+  NAMED_VALUES_OPTIONS,
+  printSavedSecretSummaries,
+  readDocument,
+  readNamedValues,
+} from '../terminal/input.ts';
 import { parseOptionalSeconds, toOptionalList } from '../terminal/option-values.ts';
 import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
 import { printWriteSummary } from '../terminal/write-summary.ts';
@@ -82,7 +87,7 @@ export const TASK_COMMANDS = [
         identity_refused: identityRefusal,
         ...task
       } = await api.call('POST /tasks', { body });
-      printSavedSecrets(session.out, body.pillars);
+      printSavedSecretSummaries(session.out, body.pillars);
       if (identity === null)
         session.out.note(`the task has no identity: ${formatValue(identityRefusal?.detail)}`);
       else if (save !== undefined) {

@@ -1,7 +1,12 @@
 import { defineApiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeTemplate } from '../descriptions/tasks.ts';
-import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
+import {
+  NAMED_VALUES_OPTIONS,
+  printSavedSecretSummaries,
+  readDocument,
+  readNamedValues,
+} from '../terminal/input.ts';
 import { toOptionalList } from '../terminal/option-values.ts';
 import {
   formatPillarValue,
@@ -57,7 +62,7 @@ export const TEMPLATE_COMMANDS = [
       const defaults = await (isChange
         ? api.call('PUT /tasks/template/:tpl_id/defaults', { params, body })
         : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
-      printSavedSecrets(session.out, pillars);
+      printSavedSecretSummaries(session.out, pillars);
       if (session.json) return await session.out.json(defaults);
       if (!session.isHumanReadable) return await showTable(session, defaults.items, PILLAR_COLUMNS);
       if (isChange) session.out.note(`Saved your defaults for template ${id}`);

@@ -1,4 +1,4 @@
-import type { ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem } from '@colonnade/api-client';
 import { ROLES, type ScopedRole } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { describeCaller, formatRoles } from '../descriptions/access.ts';
@@ -146,7 +146,7 @@ export const TOKEN_COMMANDS = [
 /** Lists a revoked user's API tokens. They may run production, so each is deleted only if the user agrees. */
 async function offerDeletion(
   session: Session,
-  tokens: readonly ResponseItem<'GET /tokens'>[],
+  tokens: readonly ListResponseItem<'GET /tokens'>[],
 ): Promise<void> {
   for (const { id, sub, last_used_at: lastUsedAt } of tokens) {
     const message = `The API token ${id} of ${sub} still works (${lastUsedAt === null ? 'never used' : `last used ${lastUsedAt}`})`;

@@ -15,7 +15,7 @@ import {
   showResult,
 } from '../terminal/results.ts';
 import { formatPillarDiff, type PillarDiff } from './history.ts';
-import { findRevivedMarkers, formatMarkerPaths } from './outline-losses.ts';
+import { findSupersededSecretMarkers, formatMarkerPaths } from './outline-losses.ts';
 import { getPillarTarget, PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 export const UNDO_COMMANDS = [
@@ -131,10 +131,13 @@ async function findRevivedSecrets(
   const caveat = 'which may have been exposed or be overdue for rotation';
   const { outline } = version;
   if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${caveat}` : undefined;
-  const revivedMarkers = findRevivedMarkers(outline, (await fetchVersion(diff.to.clock))?.outline ?? null);
+  const revivedMarkers = findSupersededSecretMarkers(
+    outline,
+    (await fetchVersion(diff.to.clock))?.outline ?? null,
+  );
   if (revivedMarkers.length === 0) return undefined;
   return (restored = outline) => {
-    const renewed = new Set(findRevivedMarkers(outline, restored).map(({ marker }) => marker));
+    const renewed = new Set(findSupersededSecretMarkers(outline, restored).map(({ marker }) => marker));
     const restoredMarkers = revivedMarkers.filter(({ marker }) => !renewed.has(marker));
     return restoredMarkers.length === 0
       ? undefined

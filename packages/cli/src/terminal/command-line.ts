@@ -3,9 +3,9 @@ import { findClosestName } from '@colonnade/contracts/closest';
 import { Argument, Command as Commander, CommanderError, Option } from 'commander';
 import type { Command, CommandInput, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { adaptToLocale } from './escape.ts';
+import { toAsciiIfPosixLocale } from './escape.ts';
 import { findHelpSection, sortByHelpSection } from './help-sections.ts';
-import { SECRET_IN_COMMAND_LINE } from './input.ts';
+import { INLINE_SECRET_MESSAGE } from './input.ts';
 
 export type ParsedCommandLine = { command: Command; input: CommandInput; globals: GlobalOptions };
 export type GlobalOptions = {
@@ -17,7 +17,7 @@ export type GlobalOptions = {
 
 /** Commander prints only help text. Its errors are thrown instead. */
 const HELP_OUTPUT = {
-  writeOut: (text: string) => process.stdout.write(adaptToLocale(process.stdout, text)),
+  writeOut: (text: string) => process.stdout.write(toAsciiIfPosixLocale(process.stdout, text)),
   writeErr: () => {},
 };
 
@@ -185,7 +185,7 @@ function addCommand(
   }
   if (takesOnlySecrets(command.options))
     subcommand.addOption(new Option('--value [VALUE]').hideHelp()).on('option:value', () => {
-      throw usageError(SECRET_IN_COMMAND_LINE);
+      throw usageError(INLINE_SECRET_MESSAGE);
     });
   subcommand.optionsGroup('Global options:');
   for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS))
@@ -236,7 +236,7 @@ function assertNoExtraArguments({ path, args, options }: Command, words: readonl
     suggestedOption === 'value'
       ? '--value'
       : `--${suggestedOption} ${/\s/u.test(extra) ? `"${extra}"` : extra}`;
-  const secretHint = takesOnlySecrets(options) ? `; ${SECRET_IN_COMMAND_LINE}` : '';
+  const secretHint = takesOnlySecrets(options) ? `; ${INLINE_SECRET_MESSAGE}` : '';
   const hint = suggestedOption === undefined ? secretHint : `; did you mean ${option}?`;
   const count = words.length - names.length;
   throw usageError(

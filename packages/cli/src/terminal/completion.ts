@@ -3,7 +3,7 @@ import { EXIT, usageError } from '../errors.ts';
 import { readProfiles } from '../host/profiles.ts';
 import { createSession } from '../session.ts';
 import { GLOBAL_OPTIONS } from './command-line.ts';
-import { fetchResourceNames, getResourceKind } from './resource-names.ts';
+import { fetchResourceNames, getArgumentResourceKind } from './resource-names.ts';
 
 /**
  * Shell scripts that get their candidates from `colonnade __complete`, which prints one per line, followed by a tab and
@@ -93,7 +93,7 @@ async function fetchNameCandidates(
   const [field = '', prefix = ''] = fields.pop() ?? [];
   const { profile, url, master } = Object.fromEntries(fields);
   const { api } = createSession(env, AbortSignal.timeout(API_TIMEOUT_MS), { json: false, profile, url });
-  const kind = getResourceKind(command, field);
+  const kind = getArgumentResourceKind(command, field);
   const names = await fetchResourceNames(api, commands, kind, { prefix, master });
   return names
     .filter((word) => word.startsWith(prefix) && SHELL_SAFE_NAME.test(word))

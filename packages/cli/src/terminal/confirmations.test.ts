@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getConfirmationFormatter } from './confirmations.ts';
+import { getSuccessMessageFormatter } from './confirmations.ts';
 
 test('an acknowledgment asks for another only while the emergency is still waiting', () => {
   const call = [{ path: ['proposal', 'acknowledge'] }, { args: { id: 'e1' } }];
-  const formatConfirmation = getConfirmationFormatter(
-    ...(call as unknown as Parameters<typeof getConfirmationFormatter>),
+  const formatConfirmation = getSuccessMessageFormatter(
+    ...(call as unknown as Parameters<typeof getSuccessMessageFormatter>),
   );
   assert.equal(formatConfirmation?.({ state: 'overridden', waiting: false }), 'Acknowledged emergency e1');
   assert.equal(

@@ -1,7 +1,7 @@
 import { formatQuantity } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { Command, CommandInput } from '../command.ts';
-import { formatRoles, type Grants } from '../descriptions/access.ts';
+import { formatRoles, type TokenRoles } from '../descriptions/access.ts';
 import { formatValue } from './results.ts';
 import { formatAge } from './times.ts';
 
@@ -107,11 +107,11 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'template delete': ({ id }) => `Deleted template ${id}`,
   'template set': ({ id }) => `Saved template ${id}`,
   'token create': (_, token) =>
-    `Created token ${token.id} for ${token.sub} as ${formatRoles(token as Grants)}`,
+    `Created token ${token.id} for ${token.sub} as ${formatRoles(token as TokenRoles)}`,
   'token delete': ({ id }) => `Deleted token ${id}`,
 };
 
-export function getConfirmationFormatter(
+export function getSuccessMessageFormatter(
   { path }: Command,
   { args }: CommandInput,
 ): ((response: ValueObject) => string) | undefined {

@@ -17,12 +17,12 @@ export type RecordDescription = {
   tables?: readonly (readonly LabeledValues[])[];
 };
 
-export async function printDescription(out: Output, description: RecordDescription): Promise<void> {
+export async function printRecordDescription(out: Output, description: RecordDescription): Promise<void> {
   const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
   for (const sentence of sentences) await out.line(escapeLine(sentence));
   const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
   await out.fields(
-    definedFields.map(([label, value]) => [label, formatPlainText(value)]),
+    definedFields.map(([label, value]) => [label, formatSettingAsText(value)]),
     { wraps: true },
   );
   for (const [heading, text] of Object.entries(blocks)) {
@@ -35,7 +35,7 @@ export async function printDescription(out: Output, description: RecordDescripti
     await out.line('');
     const columns = Object.keys(rows[0]).map((title) => ({
       title,
-      format: (row: LabeledValues) => formatPlainText(row[title]),
+      format: (row: LabeledValues) => formatSettingAsText(row[title]),
     }));
     await out.table(columns).add(rows, { isComplete: true });
   }
@@ -58,12 +58,14 @@ export function describeRecord({
 }
 
 /** Formats a setting without JSON's punctuation. It hides types, so it is not for a pillar's value. */
-export function formatPlainText(value: Value | undefined): string {
+export function formatSettingAsText(value: Value | undefined): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value === 'string' || value === undefined || value === null) return value || '-';
-  if (Array.isArray(value)) return value.map(formatPlainText).join(', ') || '-';
+  if (Array.isArray(value)) return value.map(formatSettingAsText).join(', ') || '-';
   if (!isMapping(value)) return stringifyOrdered(value);
-  const parts = Object.entries(value).map(([key, member]) => `${toLabel(key)}: ${formatPlainText(member)}`);
+  const parts = Object.entries(value).map(
+    ([key, member]) => `${toLabel(key)}: ${formatSettingAsText(member)}`,
+  );
   return parts.join('; ') || '-';
 }
 

@@ -19,7 +19,7 @@ const ASCII_REPLACEMENTS: Readonly<Record<string, string>> = {
 };
 
 /** Converts text to ASCII for a terminal in the C or POSIX locale. Piped output is unchanged. */
-export function adaptToLocale(stream: { isTTY?: boolean }, text: string): string {
+export function toAsciiIfPosixLocale(stream: { isTTY?: boolean }, text: string): string {
   if (!stream.isTTY) return text;
   const { LC_ALL, LC_CTYPE, LANG } = process.env;
   if (!['C', 'POSIX'].includes(LC_ALL || LC_CTYPE || LANG || '')) return text;

@@ -8,15 +8,15 @@ import {
   asOutlineYaml,
   asText,
   asYaml,
-  describeOmission,
-  describeRespelling,
-  describeValue,
+  describeNormalizedScalar,
+  describeSecretYamlOmission,
+  describeValueShape,
   findMarkerTags,
   getNameWarning,
   isMapping,
+  type NormalizedScalar,
   type ParsedInput,
   parseUserInput,
-  type Respelling,
   type Value,
   ValueError,
 } from '@colonnade/value';
@@ -28,11 +28,11 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
-import { createFileErrorHandler, refusalError, usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { readPrivateFile } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
-import { checkTagsInText } from './tags-in-text.ts';
+import { checkUnparsedYamlTags } from './tags-in-text.ts';
 
 const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
 type FormatName = keyof typeof FORMATS | 'binary';
@@ -40,7 +40,7 @@ type NamedValue = { name: string; value: Value; is_secret: boolean };
 type NoteWriter = Pick<Output, 'note'>;
 
 /** The options for reading a value that are safe for secrets, because they keep it off the command line. */
-export const VALUE_OPTIONS = {
+export const VALUE_FILE_OPTIONS = {
   'value-file': { value: 'FILE', help: 'read the value from a file, or "-" for standard input' },
   as: {
     value: 'FORMAT',
@@ -49,7 +49,7 @@ export const VALUE_OPTIONS = {
   },
 } satisfies Record<string, OptionSpec>;
 
-export const PLAIN_VALUE_OPTION = {
+export const INLINE_VALUE_OPTION = {
   value: {
     value: 'VALUE',
     orArgument: true,
@@ -59,10 +59,10 @@ export const PLAIN_VALUE_OPTION = {
 
 const INPUT_DETAILS =
   'Otherwise, on a terminal, you are prompted for it, and secrets are hidden as you type. Multiline text is stored byte for byte, but a single line loses its trailing newline. Empty input is refused.';
-export const VALUE_DETAILS = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
-export const SECRET_DETAILS = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
+export const VALUE_INPUT_HELP = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
+export const SECRET_INPUT_HELP = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
 
-export const SECRET_IN_COMMAND_LINE =
+export const INLINE_SECRET_MESSAGE =
   'do not put a secret on the command line, where others can see it: use --value-file or standard input';
 
 export type ValueOptions = {
@@ -98,7 +98,7 @@ export async function readPillarValue(
   }
   const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
   if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
-    checkTagsInText(out, source, value);
+    checkUnparsedYamlTags(out, source, value);
   if (isSecret) warnAboutRespellings(out, source, parsed, true);
   else warnAboutOutlineRespellings(out, source, parsed);
   const isNewlineStripped =
@@ -110,7 +110,7 @@ export async function readPillarValue(
 
 async function readRawInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
   if (value !== undefined) {
-    if (isSecret) throw usageError(SECRET_IN_COMMAND_LINE);
+    if (isSecret) throw usageError(INLINE_SECRET_MESSAGE);
     if (file !== undefined) throw usageError('use either --value or --value-file, not both');
     return { input: value, source: '--value' };
   }
@@ -179,7 +179,8 @@ export function warnAboutRespellings(
   const findings = [...(isSecret === true ? omissions : []), ...respellings];
   for (const finding of findings.slice(0, MAX_WARNINGS)) {
     const location = source === '--value' ? source : `${source}, line ${finding.line}`;
-    const description = 'kind' in finding ? describeOmission(finding) : describeRespelling(finding, isSecret);
+    const description =
+      'kind' in finding ? describeSecretYamlOmission(finding) : describeNormalizedScalar(finding, isSecret);
     const alternative = source === '--value' ? ', or use --as text' : '';
     out.note(`warning: ${location}: ${description}${alternative}`);
   }
@@ -193,7 +194,7 @@ export function warnAboutOutlineRespellings(
   source: string,
   { value, respellings, omissions = [] }: ParsedInput,
 ): void {
-  const isSecret = ({ path }: Pick<Respelling, 'path'>) => isInSecret(value, path);
+  const isSecret = ({ path }: Pick<NormalizedScalar, 'path'>) => isInSecret(value, path);
   warnAboutRespellings(
     out,
     source,
@@ -214,7 +215,7 @@ export function warnAboutOutlineRespellings(
 }
 
 /** Warns about a name that could be mistaken for another. */
-export function printNameWarning(out: NoteWriter, name: string): void {
+export function warnIfConfusableName(out: NoteWriter, name: string): void {
   const warning = getNameWarning(name);
   if (warning !== undefined) out.note(`warning: ${warning}`);
 }
@@ -242,7 +243,7 @@ export async function readNamedValues(
     if (!isMapping(document))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
     warnAboutRespellings(out, describeSource(file), findings, is_secret);
-    for (const name of Object.keys(document)) printNameWarning(out, name);
+    for (const name of Object.keys(document)) warnIfConfusableName(out, name);
     return Object.entries(document).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : parseRows(values, await readInput(values), false);
@@ -253,9 +254,9 @@ export async function readNamedValues(
 }
 
 /** Describes each saved secret without revealing it. */
-export function printSavedSecrets(out: NoteWriter, saved: readonly NamedValue[]): void {
+export function printSavedSecretSummaries(out: NoteWriter, saved: readonly NamedValue[]): void {
   for (const { name, value } of saved.filter((entry) => entry.is_secret && !hasEncMarker(entry.value)))
-    out.note(`the secret ${name} is saved: ${describeValue(value)}`);
+    out.note(`the secret ${name} is saved: ${describeValueShape(value)}`);
 }
 
 /**
@@ -319,9 +320,9 @@ export async function readTextFile(file: string, maxMib = 64): Promise<string> {
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
   // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
   if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))
-    throw refusalError(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
+    throw usageErrorWithoutHelp(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
   const text = new TextDecoder(encoding).decode(bytes);
   if (!text.includes('\0')) return text;
   const line = text.slice(0, text.indexOf('\0')).split(/\r\n?|\n/u).length;
-  throw refusalError(`${name} has a NUL character in line ${line}; remove it`);
+  throw usageErrorWithoutHelp(`${name} has a NUL character in line ${line}; remove it`);
 }

@@ -5,7 +5,7 @@ import { canAsk, confirm } from './prompt.ts';
 /** A change that the command's name doesn't suggest. */
 export type SideEffect = { text: string; isLoss: boolean };
 
-export const LOSS_OPTION = {
+export const ACCEPT_LOSS_OPTION = {
   yes: { short: 'y', help: 'do not ask or warn before something is removed' },
 } satisfies Record<string, OptionSpec>;
 

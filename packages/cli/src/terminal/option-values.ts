@@ -42,7 +42,7 @@ export function parseClockOrTime(option: string, text: string): bigint | string 
   return /^\d{1,15}$/u.test(text) ? BigInt(text) : (parseTimeOption(option, text, Date.now()) ?? '');
 }
 
-export const TIME_OPTIONS = {
+export const TIME_RANGE_OPTIONS = {
   since: { value: 'TIME', help: 'not before this time: 8h, 7d, 2026-12-24 or RFC 3339' },
   until: { value: 'TIME', help: 'not after this time' },
 } as const;

@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { OptionSpec } from '../command.ts';
-import { EXIT, refusalError, usageError } from '../errors.ts';
-import { adaptToLocale, escapeLine } from './escape.ts';
+import { EXIT, usageError, usageErrorWithoutHelp } from '../errors.ts';
+import { escapeLine, toAsciiIfPosixLocale } from './escape.ts';
 
 /** The user pressed Ctrl-C. This is not reported as an error. */
 export class Interrupted extends Error {
@@ -50,7 +50,7 @@ export async function confirmEffect(effect: string, yes: boolean): Promise<void>
 
 async function requireYes(question: string): Promise<void> {
   const answer = await ask(`${escapeLine(question)}? Type "yes": `);
-  if (answer.trim() !== 'yes') throw refusalError('not confirmed; nothing was done');
+  if (answer.trim() !== 'yes') throw usageErrorWithoutHelp('not confirmed; nothing was done');
 }
 
 /** Asks until the answer is yes or no. @throws Interrupted */
@@ -70,7 +70,7 @@ export function canAsk(): boolean {
  */
 export async function ask(question: string): Promise<string> {
   using reader = openReader(process.stderr);
-  return await reader.ask(adaptToLocale(process.stderr, question));
+  return await reader.ask(toAsciiIfPosixLocale(process.stderr, question));
 }
 
 /**
@@ -91,7 +91,7 @@ export async function askHiddenTwice(label: string): Promise<string> {
   using reader = openReader(undefined);
   const first = await reader.ask(`${label}: `);
   if ((await reader.ask(`${label}, again: `)) !== first)
-    throw refusalError('the two entries do not match: try again');
+    throw usageErrorWithoutHelp('the two entries do not match: try again');
   return first;
 }
 
@@ -109,7 +109,7 @@ function openReader(echoStream: NodeJS.WritableStream | undefined) {
     async ask(question: string): Promise<string> {
       const { promise, resolve, reject } = Promise.withResolvers<string>();
       reader.once('SIGINT', () => reject(new Interrupted()));
-      reader.once('close', () => reject(refusalError('nothing was entered')));
+      reader.once('close', () => reject(usageErrorWithoutHelp('nothing was entered')));
       if (echoStream === undefined) process.stderr.write(question);
       reader.question(echoStream === undefined ? '' : question, resolve);
       const answer = await promise;

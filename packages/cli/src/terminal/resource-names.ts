@@ -1,4 +1,4 @@
-import type { Api } from '@colonnade/api-client';
+import type { TypedApiClient } from '@colonnade/api-client';
 import { LIMITS } from '@colonnade/contracts';
 import type { Command } from '../command.ts';
 
@@ -9,7 +9,7 @@ const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: '
 /**
  * Returns the kind of object that an argument or option refers to, named like its command group, such as `collection`.
  */
-export function getResourceKind({ path, args }: Command, field: string): string {
+export function getArgumentResourceKind({ path, args }: Command, field: string): string {
   if (field === 'id' && ['minion', 'inventory'].includes(path[0] ?? '')) return 'minion';
   const isCommandSubject = Object.keys(args)[0] === field && ['id', 'name'].includes(field);
   if (isCommandSubject) return path[1] === 'create' ? '' : (path[0] ?? '');
@@ -23,7 +23,7 @@ export function getResourceKind({ path, args }: Command, field: string): string 
  * @param filter narrows the long pillar and minion lists by name prefix and master
  */
 export async function fetchResourceNames(
-  api: () => Api,
+  api: () => TypedApiClient,
   commands: readonly Command[],
   kind: string,
   filter: { prefix: string; master?: string | undefined },

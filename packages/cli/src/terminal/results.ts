@@ -1,10 +1,15 @@
-import type { OperationRequest, OperationResponse, ResponseItem } from '@colonnade/api-client';
+import type { ListResponseItem, OperationRequest, OperationResponse } from '@colonnade/api-client';
 import { LIMITS, type OperationName, parseEnv } from '@colonnade/contracts';
 import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { canYieldSecret, formatOutline } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
-import { describeRecord, formatPlainText, printDescription, type RecordDescription } from './description.ts';
+import {
+  describeRecord,
+  formatSettingAsText,
+  printRecordDescription,
+  type RecordDescription,
+} from './description.ts';
 import { escapeLine } from './escape.ts';
 import { parseIntegerOption } from './option-values.ts';
 import type { Column } from './table.ts';
@@ -48,7 +53,7 @@ function toTableColumns<Row>(columns: Columns<Row>): Column<Row>[] {
     const formatExact = (row: Row) => formatValue(row[cell] as Value);
     return {
       title,
-      format: (row) => formatPlainText(row[cell] as Value),
+      format: (row) => formatSettingAsText(row[cell] as Value),
       piped: formatExact,
       csv: formatExact,
     };
@@ -92,7 +97,7 @@ function formatSecrecy({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outli
   return canYieldSecret(outline) ? 'fields' : 'no';
 }
 
-export const SECRET_COLUMN = {
+export const SECRECY_COLUMN = {
   format: formatSecrecy,
   csv: (pillar: Pick<Pillar, 'is_secret' | 'outline'>) =>
     pillar.outline === undefined ? formatSecrecy(pillar) : 'outline',
@@ -110,7 +115,7 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
   TARGET: TARGET_COLUMN,
   NAME: 'name',
-  SECRET: SECRET_COLUMN,
+  SECRET: SECRECY_COLUMN,
   VALUE: {
     format: formatPillarValue,
     csv: ({ value, is_secret }) => formatPillarValue({ value, is_secret }),
@@ -119,19 +124,19 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   CHANGED: 'updated_at',
 };
 
-export type PillarLocation = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
+export type PillarTargetFields = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
-function formatShortTarget(location: PillarLocation): string {
+function formatShortTarget(location: PillarTargetFields): string {
   const env = location.tgt_type === 'minion' ? parseEnv(location.pillarenv) : undefined;
   return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : formatTarget(location);
 }
 
-function formatScriptTarget(location: PillarLocation): string {
+function formatScriptTarget(location: PillarTargetFields): string {
   const text = formatTarget(location);
   return text === 'base' ? 'root' : text;
 }
 
-export function formatTarget({ tgt_type, tgt_id, pillarenv }: PillarLocation): string {
+export function formatTarget({ tgt_type, tgt_id, pillarenv }: PillarTargetFields): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `env:${pillarenv}`;
   // A minion's environment includes its master, which the ID alone does not.
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
@@ -155,7 +160,7 @@ export async function showResult<Result extends ValueObject>(
   const { out, json, isHumanReadable } = session;
   if (await printWriteSummary(session, value)) return;
   if (isHumanReadable && describe !== undefined)
-    return await printDescription(out, await describe(value, session));
+    return await printRecordDescription(out, await describe(value, session));
   await (json ? out.json(value) : out.fields(fields(value), { wraps: true }));
 }
 
@@ -198,7 +203,7 @@ export const LIMIT_OPTION = {
   limit: { value: 'N', help: 'maximum number of rows (default: all)' },
 } satisfies Record<string, OptionSpec>;
 
-export type PageRequest = { limit: number; cursor: string | undefined };
+export type CursorPageRequest = { limit: number; cursor: string | undefined };
 type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 
 /**
@@ -208,7 +213,7 @@ type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 export async function showPages<Row extends ValueObject>(
   { out, json, signal }: Session,
   limit: string | undefined,
-  read: (page: PageRequest) => Promise<Page<Row>>,
+  read: (page: CursorPageRequest) => Promise<Page<Row>>,
   columns: Columns<NoInfer<Row>>,
   order?: (a: Row, b: Row) => number,
 ): Promise<void> {
@@ -240,13 +245,13 @@ export async function showPages<Row extends ValueObject>(
 }
 
 /** Prints a list whose query takes `limit` and `cursor`. */
-export function showList<Name extends OperationName>(
+export function fetchAndShowList<Name extends OperationName>(
   session: Session,
   name: Name,
   { limit, ...request }: OperationRequest<Name> & { limit?: string | undefined },
-  columns: Columns<ResponseItem<Name>>,
+  columns: Columns<ListResponseItem<Name>>,
 ): Promise<void> {
-  const read = async (page: PageRequest) => {
+  const read = async (page: CursorPageRequest) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
     return (await session
       .api()

@@ -6,7 +6,7 @@ import type { Output } from './output.ts';
  * Warns about YAML tags in input that will be stored as plain text.
  * @throws ColonnadeError `value_invalid` for `!secret`
  */
-export function checkTagsInText(out: Pick<Output, 'note'>, source: string, text: string): void {
+export function checkUnparsedYamlTags(out: Pick<Output, 'note'>, source: string, text: string): void {
   const tags = findMarkerTags(text);
   const advice = 'use --as yaml to parse its tags, or --as text to keep it as text';
   if (tags.includes('!secret'))

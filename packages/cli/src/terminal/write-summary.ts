@@ -7,7 +7,12 @@ import {
   zWriteOutcome,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import { buildChangeView, describeCoverage, escapeName, formatInlineChange } from '@colonnade/value/changes';
+import {
+  buildValueChangeDisplay,
+  describeMinionsByCollection,
+  escapeName,
+  formatInlineChange,
+} from '@colonnade/value/changes';
 import { getMarkerTag } from '@colonnade/value/outline';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
@@ -61,7 +66,7 @@ function describeAction(outcome: WriteOutcome): string {
     return `Rotated ${changes.map(({ path }) => escapeName(path)).join(', ')} in ${location}`;
   if (outcome.former !== undefined)
     return `${verb === 'restored' ? 'Restored: ' : ''}${describeChanges(outcome, previous)} in ${location}`;
-  const value = changes[0] && buildChangeView(changes[0]).inline?.after;
+  const value = changes[0] && buildValueChangeDisplay(changes[0]).inline?.after;
   const kind = pillar.is_whole_secret ? 'the secret ' : pillar.hidden ? 'the hidden pillar ' : '';
   return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${location}`;
 }
@@ -87,7 +92,7 @@ function describeChanges(
 function describeChange(change: WriteOutcome['changes'][number]): string {
   const { before, after } = change;
   const path = escapeName(change.path);
-  const view = buildChangeView(change);
+  const view = buildValueChangeDisplay(change);
   if (after === undefined) return `${path} removed`;
   if (getMarkerTag(after) === '!sealed' && getMarkerTag(before) !== '!sealed')
     return `${path} ${before === undefined ? 'added as' : 'is now'} a secret`;
@@ -109,7 +114,7 @@ function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
   const covered =
     isOwnCollection || affected.others
       ? undefined
-      : describeCoverage({ ...affected, minions: [], new_minion: false });
+      : describeMinionsByCollection({ ...affected, minions: [], new_minion: false });
   return `, for ${covered ?? formatQuantity(affected.count, 'minion')}`;
 }
 

@@ -16,7 +16,7 @@ const clockByChangeKey = new Map<string, number>();
 let lastEventId = '';
 
 /** Whether any of these change keys, such as `scope:base`, changed after the given clock. */
-export function hasChanged(keys: readonly string[], clock: number): boolean {
+export function hasChangedSinceClock(keys: readonly string[], clock: number): boolean {
   return (
     latestClock.value > 0 && [WILDCARD_KEY, ...keys].some((key) => (clockByChangeKey.get(key) ?? 0) > clock)
   );

@@ -1,4 +1,4 @@
-import { inferReason } from '@colonnade/api-client/legacy-reasons';
+import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
 import { type OperationByName, type OperationRequest, toHttpRequest } from '@colonnade/api-client/operations';
 import type {
   ErrorDetails,
@@ -122,12 +122,12 @@ export async function sendRequest(path: string, init: RequestInit): Promise<Resp
   const errorBody: Partial<ProblemDocument> = await response.json().catch(() => ({}));
   const { detail = `HTTP status ${response.status}` } = errorBody;
   const problem: Partial<ProblemDocument> =
-    errorBody.reason === undefined ? { ...errorBody, ...inferReason(detail) } : errorBody;
+    errorBody.reason === undefined ? { ...errorBody, ...inferReasonFromMessage(detail) } : errorBody;
   // The summary leaves out advice about flags and requests, which a console user cannot follow.
   throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);
 }
 
-export function hasStatus(error: unknown, status: number): boolean {
+export function isApiErrorWithStatus(error: unknown, status: number): boolean {
   return error instanceof ApiError && error.status === status;
 }
 

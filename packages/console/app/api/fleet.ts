@@ -2,7 +2,7 @@
 import type { CollectionRule } from '@colonnade/contracts';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
-import { ApiError, callApi, hasStatus, type ListItem, withReasonHeader } from './client.ts';
+import { ApiError, callApi, isApiErrorWithStatus, type ListItem, withReasonHeader } from './client.ts';
 import { refreshScreen } from './load.ts';
 import { submitWrite, type WriteTarget } from './write.ts';
 
@@ -10,11 +10,11 @@ export type Collection = ListItem<'GET /collections'>;
 export type Minion = ListItem<'GET /minions'>;
 export type Inventory = ListItem<'GET /inventories'>;
 /** The fields of a collection that a user can set. A collection without a parent is at the top level. */
-export type CollectionFields = Pick<Collection, 'name' | 'parent_id'>;
+export type EditableCollectionFields = Pick<Collection, 'name' | 'parent_id'>;
 
 /** @throws the errors of `submitWrite` */
 export function createCollection(
-  body: CollectionFields & { id: string },
+  body: EditableCollectionFields & { id: string },
   reason: string,
 ): Promise<Collection> {
   // The new collection belongs to the repository that owns its parent.
@@ -25,7 +25,7 @@ export function createCollection(
 /** @throws the errors of `submitWrite`; 412 if there is a newer version */
 export function updateCollection(
   collection: Collection,
-  body: Partial<CollectionFields>,
+  body: Partial<EditableCollectionFields>,
   reason = '',
 ): Promise<Collection> {
   const target = toWriteTarget(collection);
@@ -49,7 +49,7 @@ export async function deleteCollection(collection: Collection, reason = ''): Pro
  * Sets or removes the membership rule.
  * @throws the errors of `submitWrite`; 412 if there is a newer version
  */
-export function saveRule(
+export function saveMembershipRule(
   collection: Collection,
   rule: CollectionRule | undefined,
   reason = '',
@@ -114,7 +114,7 @@ function explainConcurrentChange({ what }: WriteTarget): (error: unknown) => nev
 /** Returns a `catch` handler that gives a 412 error a readable message. */
 function explainOutdated(message: string): (error: unknown) => never {
   return (error) => {
-    throw hasStatus(error, 412) ? refreshAndCreateError(message) : error;
+    throw isApiErrorWithStatus(error, 412) ? refreshAndCreateError(message) : error;
   };
 }
 

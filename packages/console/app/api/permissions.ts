@@ -40,7 +40,7 @@ export async function readCollections(signal: AbortSignal): Promise<ListItem<'GE
 }
 
 /** Loads the collection tree that `hasPermissionOn` needs, but only if the user's roles name collections. */
-export function useRoleTree(): void {
+export function useCollectionTreeForPermissions(): void {
   useLoad((signal) => (listRoleCollections().length > 0 ? readCollections(signal) : undefined), []);
 }
 
@@ -78,7 +78,7 @@ export function canWriteInScope(pillarenv: string): boolean {
 function hasTargetPermission(permission: Permission, target: ScopeTarget): boolean {
   if (!isUsable(permission)) return false;
   if (hasGlobalPermission(permission)) return true;
-  const ancestry = target.tgtType === 'collection' ? getAncestry(target.tgtId) : [];
+  const ancestry = target.tgtType === 'collection' ? getCollectionAncestry(target.tgtId) : [];
   return (user.value?.scoped_roles ?? []).some(
     (scope) =>
       getRolePermissions([scope.role]).has(permission) && isInScope(scope, permission, target, ancestry),
@@ -99,7 +99,7 @@ function toScopeTarget(pillarenv: string): ScopeTarget {
 }
 
 /** Returns the IDs of a collection and its ancestors, as far as `readCollections` has seen them. */
-export function getAncestry(id: string): string[] {
+export function getCollectionAncestry(id: string): string[] {
   const parent = parentByCollection.value.get(id);
-  return [id, ...(parent ? getAncestry(parent) : [])];
+  return [id, ...(parent ? getCollectionAncestry(parent) : [])];
 }

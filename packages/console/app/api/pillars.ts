@@ -7,9 +7,9 @@ import { submitWrite, type WriteTarget } from './write.ts';
 
 export type PillarVersionView = ListItem<'GET /pillars/:pid/versions'>;
 /** The state of a pillar: the clock of its version, or deleted. */
-export type PillarState = number | 'deleted';
+export type VersionClockOrDeleted = number | 'deleted';
 
-export function toPillarState(version: PillarVersionView | undefined): PillarState {
+export function toVersionClockOrDeleted(version: PillarVersionView | undefined): VersionClockOrDeleted {
   return version === undefined || version.op === 'delete' ? 'deleted' : version.clock;
 }
 
@@ -26,7 +26,7 @@ export function readVersions(pid: string, cursor?: string, signal?: AbortSignal)
 }
 
 /** Loads the number of minions that a pillar reaches. There is no data without a pid or without permission. */
-export function useImpact(pid: string | undefined) {
+export function usePillarMinionCounts(pid: string | undefined) {
   return useLoad(
     (signal) =>
       pid && canReadEstate() ? callApi('GET /pillars/:pid/impact', { params: { pid }, signal }) : undefined,
@@ -73,10 +73,10 @@ export function saveOutline(
  */
 export async function restorePillar(
   pillar: WriteTarget & { pid: string; name: string },
-  expectedState: PillarState,
-  desiredState: PillarState,
+  expectedState: VersionClockOrDeleted,
+  desiredState: VersionClockOrDeleted,
   reason = '',
-): Promise<PillarState> {
+): Promise<VersionClockOrDeleted> {
   const params = { pid: pillar.pid };
   const headers =
     expectedState === 'deleted'

@@ -28,7 +28,7 @@ async function readProposalsInState(state: ProposalState, signal: AbortSignal): 
  * Reads the waiting proposals, each with the action that the user can take, if any. No plans are computed.
  * @throws ApiError
  */
-export async function readProposalActions(
+export async function readProposalsWithUserAction(
   signal: AbortSignal,
 ): Promise<{ proposal: ProposalView; action: string | undefined }[]> {
   const waiting = await readWaitingProposals(signal);

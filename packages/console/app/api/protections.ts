@@ -5,14 +5,14 @@ import { PAGE_SIZE, readPages } from './load.ts';
 // Works out which actions to offer when the API doesn't say. The API still enforces permissions.
 
 /** Whether the user may bypass all of these protections with an emergency change. */
-export async function canOverride(ids: readonly string[]): Promise<boolean> {
+export async function canBypassProtections(ids: readonly string[]): Promise<boolean> {
   if (isAdmin()) return true;
   const protections = await readProtections(ids);
   return protections.length > 0 && protections.every((protection) => protection?.on_call.some(isCurrentUser));
 }
 
 /** Whether the user may write in an emergency at all. A refusal by a schema doesn't say which protections apply. */
-export async function canOverrideAny(): Promise<boolean> {
+export async function canBypassAnyProtection(): Promise<boolean> {
   return isAdmin() || (await listProtectionsOrNone()).some(({ on_call }) => on_call.some(isCurrentUser));
 }
 
@@ -20,7 +20,7 @@ export async function canOverrideAny(): Promise<boolean> {
  * Whether the user may acknowledge an emergency change. The API checks who the approvers were at the time. The console
  * can't know that if a protection was deleted or changed by the emergency, so it offers the action in those cases.
  */
-export async function canAcknowledge(proposal: ProposalView): Promise<boolean> {
+export async function canAcknowledgeEmergency(proposal: ProposalView): Promise<boolean> {
   const { author, changes, unacknowledged: protections = proposal.protections } = proposal;
   if (protections.length === 0) return isAdmin();
   if (isCurrentUser(author) || !canReadEstate()) return false;

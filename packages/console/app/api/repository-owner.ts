@@ -1,6 +1,6 @@
 import type { RepositoryScope } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { callApi, canReadEstate, hasStatus } from './client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus } from './client.ts';
 import { PAGE_SIZE, readPages } from './load.ts';
 
 /**
@@ -28,7 +28,7 @@ export async function findOwningRepository(pillarenv: string): Promise<string | 
 /** Returns the IDs of a collection and its ancestors. A repository can own a collection that does not exist yet. */
 async function readAncestry(id: string): Promise<string[]> {
   const { parent_id } = await callApi('GET /collections/:id', { params: { id } }).catch((error) =>
-    hasStatus(error, 404) ? { parent_id: null } : Promise.reject(error),
+    isApiErrorWithStatus(error, 404) ? { parent_id: null } : Promise.reject(error),
   );
   return [id, ...(parent_id === null ? [] : await readAncestry(parent_id))];
 }

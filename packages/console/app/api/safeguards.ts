@@ -2,16 +2,16 @@
 import type { ProposalView } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatReference } from '@colonnade/value/outline';
-import { callApi, canReadEstate, hasStatus, type ListItem } from './client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus, type ListItem } from './client.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
-import { getAncestry, readCollections } from './permissions.ts';
+import { getCollectionAncestry, readCollections } from './permissions.ts';
 import { readOpenProposals } from './proposals.ts';
 import { listProtections } from './protections.ts';
 import { findOwningRepository } from './repository-owner.ts';
 
 export type Protection = ListItem<'GET /protections'>;
 export type Schema = ListItem<'GET /schemas'>;
-export type Safeguards = {
+export type ScopeSafeguards = {
   pillarenv: string;
   /** The protections that cover all minions of the scope. */
   covering: Protection[];
@@ -24,7 +24,7 @@ export type Safeguards = {
 };
 
 /** @throws ApiError */
-export async function readSafeguards(pillarenv: string, signal: AbortSignal): Promise<Safeguards> {
+export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal): Promise<ScopeSafeguards> {
   const [protections = [], schemas = [], proposals = [], repository] = await Promise.all([
     listProtections(signal).catch(ignoreNotFound),
     readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })).catch(
@@ -39,7 +39,7 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
   const isAbove = (id: string | null) => id === null || inheritedCollections.includes(id);
   const isBelow = (id: string | null) =>
     env.kind === 'plain' ||
-    (env.kind === 'collection' && id !== null && getAncestry(id).includes(env.collectionId));
+    (env.kind === 'collection' && id !== null && getCollectionAncestry(id).includes(env.collectionId));
   return {
     pillarenv,
     covering: protections.filter(({ collection }) => isAbove(collection)),
@@ -62,12 +62,12 @@ export function useIsHeldByProtection(collections: readonly string[] | 'any'): b
   }, []);
   return protections.some(
     ({ collection: id }) =>
-      collections === 'any' || id === null || collections.flatMap(getAncestry).includes(id),
+      collections === 'any' || id === null || collections.flatMap(getCollectionAncestry).includes(id),
   );
 }
 
 /** Whether a proposal changes a pillar or, without `name`, anything in a scope. */
-export function proposalAffects({ changes }: ProposalView, pillarenv: string, name?: string): boolean {
+export function proposalAffectsTarget({ changes }: ProposalView, pillarenv: string, name?: string): boolean {
   const scope = toPlanScopeName(pillarenv);
   const pathPrefix = formatReference(name ?? '');
   const isPillar = (path: string) =>
@@ -92,13 +92,13 @@ async function readInheritedCollections(pillarenv: string, signal: AbortSignal):
   const env = parseEnv(pillarenv);
   if (env.kind !== 'collection' && (env.kind !== 'minion' || !canReadEstate())) return [];
   await readCollections(signal);
-  if (env.kind === 'collection') return getAncestry(env.collectionId);
+  if (env.kind === 'collection') return getCollectionAncestry(env.collectionId);
   const params = { master: env.master, id: env.minionId };
   const minion = await callApi('GET /masters/:master/minions/:id', { params, signal }).catch(ignoreNotFound);
-  return [...(minion?.rule_collections ?? []), ...(minion?.collections ?? [])].flatMap(getAncestry);
+  return [...(minion?.rule_collections ?? []), ...(minion?.collections ?? [])].flatMap(getCollectionAncestry);
 }
 
 /** An older pillar-api lacks some of these routes, and a deleted pillar may have outlived its minion. */
 export function ignoreNotFound(error: unknown): undefined {
-  if (!hasStatus(error, 404)) throw error;
+  if (!isApiErrorWithStatus(error, 404)) throw error;
 }

@@ -1,5 +1,13 @@
 // Signing in and out. All tabs share one cookie, which holds a short-lived sign-in.
-import { callApi, clearToken, clearUser, hasStatus, sendRequest, setUser, signInNote } from './client.ts';
+import {
+  callApi,
+  clearToken,
+  clearUser,
+  isApiErrorWithStatus,
+  sendRequest,
+  setUser,
+  signInNote,
+} from './client.ts';
 
 const COOKIE_PATH = '/console/cookie';
 
@@ -17,7 +25,7 @@ export async function resumeSession(): Promise<void> {
     if (present) setUser(await callApi('GET /whoami'));
   } catch (error) {
     // An older pillar-api has no cookie route, and a rejected origin is reported later, when the user signs in.
-    if (hasStatus(error, 404) || hasStatus(error, 401)) return;
+    if (isApiErrorWithStatus(error, 404) || isApiErrorWithStatus(error, 401)) return;
     signInNote.value = `Could not check your sign-in: ${(error as Error).message}.`;
   }
 }
@@ -53,6 +61,7 @@ export async function signOut(): Promise<void> {
 function captureFailure(request: Promise<unknown>): Promise<Error | undefined> {
   return request.then(
     () => undefined,
-    (error: Error) => (hasStatus(error, 401) || hasStatus(error, 404) ? undefined : error),
+    (error: Error) =>
+      isApiErrorWithStatus(error, 401) || isApiErrorWithStatus(error, 404) ? undefined : error,
   );
 }

@@ -3,7 +3,7 @@ import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
 import { type ApiResponse, callApi, getErrorDetails, user, withReasonHeader } from './client.ts';
-import { canOverride, canOverrideAny } from './protections.ts';
+import { canBypassAnyProtection, canBypassProtections } from './protections.ts';
 import { findOwningRepository } from './repository-owner.ts';
 
 /**
@@ -11,7 +11,7 @@ import { findOwningRepository } from './repository-owner.ts';
  * collection web`.
  */
 export type WriteTarget = { pillarenv: string; name?: string; what?: string };
-export type WriteDecision = { mode: 'write' | 'propose' | 'emergency'; reason: string };
+export type WritePromptAnswer = { mode: 'write' | 'propose' | 'emergency'; reason: string };
 export type WritePrompt = {
   target: WriteTarget;
   repository: string | undefined;
@@ -21,7 +21,7 @@ export type WritePrompt = {
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a decision cancels the write. */
-  settle: (decision?: WriteDecision) => void;
+  settle: (decision?: WritePromptAnswer) => void;
 };
 
 /** Writes that are waiting for the user's decision. */
@@ -54,7 +54,7 @@ export function takeWarnings(): string[] {
   return warnings.splice(0);
 }
 
-/** Holds the most recent reason while `writeEach` is running. */
+/** Holds the most recent reason while `runWritesCollectingProposals` is running. */
 let currentBatch: { reason: string } | undefined;
 /** The reason typed in a dialog for the last write that failed, so that the next attempt can suggest it. */
 let lastFailedWrite: { attempt: string; reason: string } | undefined;
@@ -78,7 +78,7 @@ export async function submitWrite<N extends OperationName>(
     lastFailedWrite = { attempt, reason: suggestedReason };
     return decision;
   };
-  const send = async ({ mode, reason }: WriteDecision) => {
+  const send = async ({ mode, reason }: WritePromptAnswer) => {
     const query = { ...(request.query as object), ...(mode !== 'write' && { [mode]: 'true' }) };
     const headers = withReasonHeader(reason, {
       ...request.headers,
@@ -91,19 +91,19 @@ export async function submitWrite<N extends OperationName>(
   };
   // An older pillar-api has no repositories, and a failed lookup must never stop someone from fixing a value.
   const repository = await findOwningRepository(target.pillarenv).catch(() => undefined);
-  const firstDecision: WriteDecision =
+  const firstDecision: WritePromptAnswer =
     repository === undefined
       ? { mode: 'write', reason }
       : await askUser({ repository }, new Error(`a change to the repository ${repository} needs a reason`));
   try {
     return await send(firstDecision);
   } catch (error) {
-    if (isSchemaViolation(error) && (await canOverrideAny()))
+    if (isSchemaViolation(error) && (await canBypassAnyProtection()))
       return await send(await askUser({ repository, schemaViolation: error.message }, error));
     const { protections } = getErrorDetails(error, 'held') ?? {};
     if (protections === undefined) throw error;
     const holdMessage = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
-    const held = { protections, canOverride: await canOverride(protections) };
+    const held = { protections, canOverride: await canBypassProtections(protections) };
     const decision = await askUser({ repository, held }, new Error(holdMessage));
     const response = await send(decision);
     if (decision.mode === 'propose') throw new Proposed((response as ProposalView).id);
@@ -117,7 +117,9 @@ export async function submitWrite<N extends OperationName>(
  * @returns the IDs of the proposals
  * @throws any other error from a write
  */
-export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Promise<string[]> {
+export async function runWritesCollectingProposals(
+  writes: readonly (() => Promise<unknown>)[],
+): Promise<string[]> {
   const proposals: string[] = [];
   currentBatch = { reason: '' };
   try {
@@ -141,8 +143,8 @@ function isSchemaViolation(error: unknown): error is Error {
 }
 
 /** @throws `refusal` if the user cancels */
-async function showPrompt(prompt: Omit<WritePrompt, 'settle'>, refusal: Error): Promise<WriteDecision> {
-  const decision = await new Promise<WriteDecision | undefined>((settle) => {
+async function showPrompt(prompt: Omit<WritePrompt, 'settle'>, refusal: Error): Promise<WritePromptAnswer> {
+  const decision = await new Promise<WritePromptAnswer | undefined>((settle) => {
     const reason = prompt.reason || (currentBatch?.reason ?? '');
     writePrompts.value = [...writePrompts.value, { ...prompt, reason, settle }];
   });

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { isTransient, useAction } from '../api/load.ts';
-import { useImpact } from '../api/pillars.ts';
+import { usePillarMinionCounts } from '../api/pillars.ts';
 import { catchProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
@@ -91,7 +91,7 @@ export function ConfirmForm({
 }
 
 /** Returns a label such as `Save for 209 minions` once the count has loaded. */
-export function useSaveLabel(pid: string | undefined): string {
-  const { data } = useImpact(pid);
+export function useMinionCountSaveLabel(pid: string | undefined): string {
+  const { data } = usePillarMinionCounts(pid);
   return data === undefined ? 'Save' : `Save for ${formatCount(data.reached - data.overridden, 'minion')}`;
 }

@@ -2,7 +2,7 @@ import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { formatDateTime, formatNumber, formatShortTime } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
-import type { PolicyDefinition } from '../lib/policies.ts';
+import type { PolicyDefinitionSummary } from '../lib/policies.ts';
 import { linkTo, route, setQuery } from '../lib/router.ts';
 import { describeScope } from '../lib/scopes.ts';
 
@@ -40,7 +40,7 @@ export function FilterInput({ label, isDisabled }: { label: string; isDisabled?:
 }
 
 /** One of several views, selected by `show` in the URL. The default view has no ID. */
-export function Chip({ id, label, count }: { id?: string; label: string; count?: number }) {
+export function ViewFilterChip({ id, label, count }: { id?: string; label: string; count?: number }) {
   return (
     <button
       type="button"
@@ -67,7 +67,13 @@ export function Time({ at, format = formatShortTime }: { at: string; format?: (t
 }
 
 /** Shows a pillar's name. Rules, directives and techniques are labeled with their kind. */
-export function KeyName({ name, definition }: { name: string; definition: PolicyDefinition | undefined }) {
+export function PillarNameLabel({
+  name,
+  definition,
+}: {
+  name: string;
+  definition: PolicyDefinitionSummary | undefined;
+}) {
   if (definition === undefined) return formatName(name);
   return (
     <>
@@ -91,7 +97,7 @@ export function CollectionLinks({ ids }: { ids: readonly string[] }) {
 }
 
 /** A button that offers to show updates. It floats, so that nothing shifts under the pointer. */
-export function UpdatesButton({ text, onShow }: { text: string | false; onShow: () => void }) {
+export function ShowUpdatesButton({ text, onShow }: { text: string | false; onShow: () => void }) {
   return (
     <div class="news" role="status">
       {text && <Button onClick={onShow}>{text}</Button>}

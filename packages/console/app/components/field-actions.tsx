@@ -4,21 +4,27 @@ import { useState } from 'preact/hooks';
 import { callApi } from '../api/client.ts';
 import { submitWrite } from '../api/write.ts';
 import { ConfirmForm } from './confirm.tsx';
-import { EditorOpener } from './editor.tsx';
+import { OpenEditorOnMount } from './editor.tsx';
 import { showToast } from './toast.tsx';
 
 /** A marker in a stored pillar. `field` is its path. */
 export type FieldActionProps = { pid: string; field: string; marker: ValueObject; onClose: () => void };
 
-export function ReplaceField({ pid, field, marker, onClose }: FieldActionProps) {
-  return <EditorOpener task={{ kind: 'field', pid, field, marker }} onClose={onClose} />;
+export function SecretFieldEditor({ pid, field, marker, onClose }: FieldActionProps) {
+  return <OpenEditorOnMount task={{ kind: 'field', pid, field, marker }} onClose={onClose} />;
 }
 
 /**
  * Asks crypto-kms to regenerate a value.
  * @param minion `MASTER/ID`, if a minion is being shown
  */
-export function RotateField({ pid, field, marker, minion, onClose }: FieldActionProps & { minion?: string }) {
+export function RotateGeneratedFieldForm({
+  pid,
+  field,
+  marker,
+  minion,
+  onClose,
+}: FieldActionProps & { minion?: string }) {
   const { per, previous } = getRecipe(marker);
   const [dropsPrevious, setDropsPrevious] = useState(false);
   const targetMinion = per === 'minion' ? minion : undefined;

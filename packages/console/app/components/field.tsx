@@ -9,18 +9,18 @@ import {
   formatField,
   formatFullValue,
   formatShortValue,
-  isStop,
+  isExportStopMarker,
   toClipboardText,
   toValueHolder,
 } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 import { CopyButton } from './copy.tsx';
-import { ReplaceField, RotateField } from './field-actions.tsx';
+import { RotateGeneratedFieldForm, SecretFieldEditor } from './field-actions.tsx';
 import { Icon } from './icon.tsx';
-import { Secret } from './secret.tsx';
+import { RevealableSecret } from './secret.tsx';
 
 type Target = NonNullable<ExplainedField['refers_to']>[number];
-export type FieldContext = {
+export type LeafFieldSharedProps = {
   /** Renders a link to the target of a reference. */
   linkTarget: (target: Target) => ComponentChildren;
   /** `MASTER/ID`, if the fields are resolved for a minion. */
@@ -33,13 +33,13 @@ export type FieldContext = {
 };
 
 /** Shows a leaf field. A secret gets a lock icon and actions, and a reference gets a link. */
-export function Field({
+export function PillarLeafField({
   name,
   field: row,
   linkTarget,
   minion,
   findPillar,
-}: FieldContext & { name: string; field: ExplainedField }) {
+}: LeafFieldSharedProps & { name: string; field: ExplainedField }) {
   const [isChanging, setChanging] = useState(false);
   const { path, pid = '', field = '', from, fault, refers_to: targets = [] } = row;
   const marker = row.marker as ValueObject;
@@ -63,16 +63,16 @@ export function Field({
           {plain === undefined ? formatField(row) : formatFullValue(toValueHolder(row.value))}
         </span>
       )}
-      <Origins from={from} />
+      <OriginScopesLabel from={from} />
       {plain !== undefined && (
         <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toClipboardText(plain)} />
       )}
       {pillar && revealTarget && !isChanging && (
-        <Secret key={formatShortValue({ outline: marker })} pillar={pillar} {...revealTarget}>
+        <RevealableSecret key={formatShortValue({ outline: marker })} pillar={pillar} {...revealTarget}>
           {hasPermissionOn('pillar:write', pillar) && (
             <Button onClick={() => setChanging(true)}>{tag === '!sealed' ? 'Replace' : 'Rotate'}</Button>
           )}
-        </Secret>
+        </RevealableSecret>
       )}
       {pillar && !revealTarget && !isChanging && hasPermissionOn('pillar:write', pillar) && (
         <Button onClick={() => setChanging(true)}>Rotate</Button>
@@ -82,19 +82,19 @@ export function Field({
       ))}
       {fault !== undefined && (
         <p class="alarm">
-          {isStop(marker) ? 'Stopped' : 'Broken'}: {fault}.
+          {isExportStopMarker(marker) ? 'Stopped' : 'Broken'}: {fault}.
         </p>
       )}
       {isChanging && tag === '!sealed' && (
-        <ReplaceField pid={pid} field={field} marker={marker} onClose={onClose} />
+        <SecretFieldEditor pid={pid} field={field} marker={marker} onClose={onClose} />
       )}
       {isChanging && tag === '!generate' && (
-        <RotateField pid={pid} field={field} marker={marker} minion={minion} onClose={onClose} />
+        <RotateGeneratedFieldForm pid={pid} field={field} marker={marker} minion={minion} onClose={onClose} />
       )}
     </li>
   );
 }
 
-export function Origins({ from }: { from: readonly string[] }) {
+export function OriginScopesLabel({ from }: { from: readonly string[] }) {
   return <b class="origin">{from.map((scope) => describeScope(scope).short).join(' + ')}</b>;
 }

@@ -39,7 +39,7 @@ type ListProps<T> = {
 };
 
 /** A virtualized list: only the visible rows are rendered. */
-export function List<T>(props: ListProps<T>) {
+export function VirtualList<T>(props: ListProps<T>) {
   const {
     label,
     rows,

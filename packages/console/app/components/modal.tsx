@@ -30,7 +30,7 @@ type NoticeProps = {
 };
 
 /** The content of a read-only dialog. */
-export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
+export function ReadOnlyDialogBody({ title, onClose, otherButton, children }: NoticeProps) {
   return (
     <div class="confirm">
       <h3>{title}</h3>
@@ -44,7 +44,7 @@ export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
 }
 
 /** Lists the fields of a record, omitting empty ones. */
-export function Details({ rows }: { rows: Record<string, string | undefined> }) {
+export function RecordFieldList({ rows }: { rows: Record<string, string | undefined> }) {
   return (
     <dl class="details">
       {Object.entries(rows).map(

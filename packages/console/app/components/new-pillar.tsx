@@ -3,7 +3,7 @@ import type { Value } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { canWriteInScope } from '../api/permissions.ts';
 import { Button } from './controls.tsx';
-import { EditorOpener } from './editor.tsx';
+import { OpenEditorOnMount } from './editor.tsx';
 
 type NewPillarProps = {
   pillarenv: string;
@@ -17,8 +17,8 @@ type NewPillarProps = {
 };
 
 /** Creates a pillar in a scope: plain, secret or generated. @public */
-export function NewPillar({ onClose, ...task }: NewPillarProps) {
-  return <EditorOpener task={{ kind: 'create', ...task }} onClose={onClose} />;
+export function NewPillarEditor({ onClose, ...task }: NewPillarProps) {
+  return <OpenEditorOnMount task={{ kind: 'create', ...task }} onClose={onClose} />;
 }
 
 /**
@@ -34,7 +34,9 @@ export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps,
   return (
     <>
       <Button onClick={() => setOpen(true)}>New pillar</Button>
-      {isOpen && <NewPillar pillarenv={defaultScope} scopes={allowedScopes} onClose={() => setOpen(false)} />}
+      {isOpen && (
+        <NewPillarEditor pillarenv={defaultScope} scopes={allowedScopes} onClose={() => setOpen(false)} />
+      )}
     </>
   );
 }

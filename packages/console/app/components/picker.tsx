@@ -18,7 +18,7 @@ type PickerProps<T> = {
 };
 
 /** A search field with the best matches below it. Typing or an arrow key opens the list, and Enter picks a match. */
-export function Picker<T>(props: PickerProps<T>) {
+export function SearchPicker<T>(props: PickerProps<T>) {
   const { label, text, onTextChange, options, describe, onPick, empty, isInitiallyOpen = false } = props;
   const id = useId();
   const [isOpen, setOpen] = useState(isInitiallyOpen);

@@ -1,10 +1,10 @@
 import { formatName } from '@colonnade/value/json';
 import { listSealedFields } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
-import { type PillarVersionView, restorePillar, toPillarState } from '../api/pillars.ts';
+import { type PillarVersionView, restorePillar, toVersionClockOrDeleted } from '../api/pillars.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { isWholeSecret, type ValueHolder } from '../lib/values.ts';
-import { ConfirmForm, useSaveLabel } from './confirm.tsx';
+import { ConfirmForm, useMinionCountSaveLabel } from './confirm.tsx';
 import { showToast } from './toast.tsx';
 import { ValueDiff } from './value-diff.tsx';
 
@@ -40,11 +40,11 @@ export function RestoreForm({
   onClose: (isSaved?: boolean) => void;
 }) {
   const [{ pid, current, desired, inherited }] = useState(request);
-  const from = toPillarState(current);
-  const to = toPillarState(desired);
+  const from = toVersionClockOrDeleted(current);
+  const to = toVersionClockOrDeleted(desired);
   const name = formatName(current.name);
   const scope = describeScope(current.pillarenv).name;
-  const action = useSaveLabel(from === 'deleted' ? undefined : pid);
+  const action = useMinionCountSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async (reason: string) => {
     const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
     const newState = await restorePillar(pillar, from, to, reason);

@@ -5,9 +5,9 @@ import type { ComponentChildren } from 'preact';
 import { type LoadState, useLoad } from '../api/load.ts';
 import {
   type Protection,
-  proposalAffects,
-  readSafeguards,
-  type Safeguards as SafeguardData,
+  proposalAffectsTarget,
+  readScopeSafeguards,
+  type ScopeSafeguards as SafeguardData,
   type Schema,
 } from '../api/safeguards.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
@@ -23,13 +23,13 @@ const MAX_NAMES_SHOWN = 8;
  * Shows the protections, repository, schemas and open proposals of a pillar or, without `name`, of a whole scope. It
  * renders nothing if there are none.
  */
-export function Safeguards(target: SafeguardTarget) {
+export function SafeguardsSummary(target: SafeguardTarget) {
   return <SafeguardList {...target} loaded={useSafeguards(target.pillarenv)} />;
 }
 
 /** Has no data while another scope's safeguards are being replaced. */
 export function useSafeguards(pillarenv: string): LoadState<SafeguardData> {
-  const loaded = useLoad((signal) => readSafeguards(pillarenv, signal), [pillarenv]);
+  const loaded = useLoad((signal) => readScopeSafeguards(pillarenv, signal), [pillarenv]);
   return loaded.data?.pillarenv === pillarenv ? loaded : { ...loaded, data: undefined };
 }
 
@@ -43,7 +43,7 @@ export function SafeguardList({
   if (data === undefined) return null;
   const { covering, others, repository } = data;
   const schemas = data.schemas.filter((schema) => name === undefined || schema.name === name);
-  const proposals = data.proposals.filter((proposal) => proposalAffects(proposal, pillarenv, name));
+  const proposals = data.proposals.filter((proposal) => proposalAffectsTarget(proposal, pillarenv, name));
   const protectionCount = covering.length + others.length;
   if (protectionCount + schemas.length + proposals.length === 0 && repository === undefined) return null;
   return (

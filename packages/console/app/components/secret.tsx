@@ -27,7 +27,7 @@ type SecretProps = {
  * A masked secret. When revealed, its value is held in a single DOM element and never in component state. Pass the
  * version as `key`.
  */
-export function Secret({ pid, field, proposal, pillar, children }: SecretProps) {
+export function RevealableSecret({ pid, field, proposal, pillar, children }: SecretProps) {
   const valueElement = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();

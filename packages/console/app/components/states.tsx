@@ -1,7 +1,7 @@
 import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { ApiError, getErrorDetails, hasStatus, user } from '../api/client.ts';
+import { ApiError, getErrorDetails, isApiErrorWithStatus, user } from '../api/client.ts';
 import { isTransient, type LoadState, RETRY_SECONDS } from '../api/load.ts';
 import { formatRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
@@ -58,14 +58,14 @@ export function EmptyState({
 export function AccessDenied({ subject, children }: { subject: string; children?: ComponentChildren }) {
   return (
     <EmptyState kind="denied" title={`Your role does not cover ${subject}`}>
-      <p>{describeRoles()}. Ask an admin for a role that covers this.</p>
+      <p>{describeCurrentUserRoles()}. Ask an admin for a role that covers this.</p>
       {children}
     </EmptyState>
   );
 }
 
 function LoadError({ error, subject, retry }: { error: Error; subject: string; retry: () => void }) {
-  if (hasStatus(error, 403)) {
+  if (isApiErrorWithStatus(error, 403)) {
     return (
       <AccessDenied subject={subject}>
         <p class="faint">Cause: {describeError(error)}.</p>
@@ -74,7 +74,10 @@ function LoadError({ error, subject, retry }: { error: Error; subject: string; r
     );
   }
   return (
-    <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${subject}`}>
+    <EmptyState
+      kind="error"
+      title={`Could not ${isApiErrorWithStatus(error, 404) ? 'find' : 'load'} ${subject}`}
+    >
       <p>Cause: {describeError(error)}.</p>
       <p class="faint">
         Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_SECONDS} seconds.`}
@@ -122,6 +125,6 @@ function RequestId({ error }: { error: Error }) {
 }
 
 /** Returns a sentence such as `You are viewer; editor for web, limited to pillars that begin with app_`. */
-export function describeRoles(): string {
+export function describeCurrentUserRoles(): string {
   return `You are ${user.value ? formatRoles(user.value) : 'not signed in'}`;
 }

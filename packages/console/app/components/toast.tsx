@@ -2,7 +2,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
 import { refreshScreen } from '../api/load.ts';
-import { takeWarnings, writeEach } from '../api/write.ts';
+import { runWritesCollectingProposals, takeWarnings } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
 import { Button } from './controls.tsx';
@@ -57,7 +57,7 @@ async function undoAll(undos: readonly Write[]): Promise<void> {
     if (!(error instanceof ApiError)) throw error;
     refusal ??= error;
   };
-  const ids = await writeEach(undos.map((undo) => () => undo().catch(recordRefusal)));
+  const ids = await runWritesCollectingProposals(undos.map((undo) => () => undo().catch(recordRefusal)));
   if (refusal !== undefined) throw refusal;
   if (ids.length > 0) showProposedToast(ids, undos.length - ids.length);
   else showToast('Undone.');

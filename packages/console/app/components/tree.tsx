@@ -3,14 +3,14 @@ import { useMemo, useState } from 'preact/hooks';
 import { groupLeaves, type Leaf } from '../lib/fields.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { Button } from './controls.tsx';
-import { Field, type FieldContext, Origins } from './field.tsx';
+import { type LeafFieldSharedProps, OriginScopesLabel, PillarLeafField } from './field.tsx';
 import { Icon } from './icon.tsx';
 
 /** A branch with at most this many fields starts out expanded. */
 const MAX_EXPANDED_FIELDS = 12;
 const INITIAL_MEMBER_LIMIT = 20;
 
-type TreeProps = FieldContext & { leaves: readonly Leaf[]; depth?: number };
+type TreeProps = LeafFieldSharedProps & { leaves: readonly Leaf[]; depth?: number };
 
 /** Shows a value as a collapsible tree, with the origin of each field. Collapsed branches are not rendered. */
 export function ValueTree({ leaves, depth = 0, ...context }: TreeProps) {
@@ -22,7 +22,7 @@ export function ValueTree({ leaves, depth = 0, ...context }: TreeProps) {
       {branches.slice(0, limit).map(([step, branchLeaves]) => {
         const [first] = branchLeaves;
         return first && first.steps.length <= depth + 1 ? (
-          <Field
+          <PillarLeafField
             key={step}
             name={first.steps.length === 0 ? '' : formatFieldPath([step])}
             field={first.field}
@@ -60,7 +60,7 @@ function Branch({ step, isExpanded, ...tree }: TreeProps & { step: PathStep; isE
         <span class="mono">{formatFieldPath([step])}</span>
         {!isOpen && <small>{formatCount(fields.length, 'field')}</small>}
         {!isOpen && fields.some(({ is_secret }) => is_secret) && <Icon name="lock" />}
-        {!isOpen && <Origins from={[...new Set(fields.flatMap(({ from }) => from))]} />}
+        {!isOpen && <OriginScopesLabel from={[...new Set(fields.flatMap(({ from }) => from))]} />}
       </button>
       {isOpen && <ValueTree {...tree} />}
     </li>

@@ -1,4 +1,9 @@
-import { buildChangeView, type ChangeView, type DiffLine, escapeName } from '@colonnade/value/changes';
+import {
+  buildValueChangeDisplay,
+  type DiffLine,
+  escapeName,
+  type ValueChangeDisplay,
+} from '@colonnade/value/changes';
 import type { ValueDifference } from '@colonnade/value/diff';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
@@ -22,7 +27,7 @@ export function ValueDiff({ before, after }: Sides) {
     after !== undefined && after.op !== 'delete' && Boolean(before?.hidden) !== isHidden;
   const hiddenNote = isHidden ? 'It becomes hidden.' : 'It is no longer hidden.';
   if (changes === undefined) {
-    const view = buildChangeView({
+    const view = buildValueChangeDisplay({
       before: before && toComparableOutline(before),
       after: after && toComparableOutline(after),
     });
@@ -52,7 +57,7 @@ export function ValueDiff({ before, after }: Sides) {
 }
 
 function ChangeLine(change: ValueDifference) {
-  const { inline, lines, note } = buildChangeView(change);
+  const { inline, lines, note } = buildValueChangeDisplay(change);
   return (
     <li>
       <b class="mono">{escapeName(describeFieldPath(change.steps))}</b>
@@ -64,7 +69,7 @@ function ChangeLine(change: ValueDifference) {
   );
 }
 
-function Inline({ before, after }: NonNullable<ChangeView['inline']>) {
+function Inline({ before, after }: NonNullable<ValueChangeDisplay['inline']>) {
   return (
     <>
       {before === undefined ? <i>not set</i> : <del class="mono">{before}</del>} →{' '}

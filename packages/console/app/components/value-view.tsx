@@ -1,21 +1,21 @@
 import { valueToOutline } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
-import { flattenOutline, type Leaf, type Origin, toLeaves } from '../lib/fields.ts';
+import { type FieldOriginScopes, flattenOutline, type Leaf, toLeaves } from '../lib/fields.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { formatFullValue, toClipboardText, toValueHolder, type ValueHolder } from '../lib/values.ts';
 import { CopyButton } from './copy.tsx';
-import type { FieldContext } from './field.tsx';
+import type { LeafFieldSharedProps } from './field.tsx';
 import { ValueTree } from './tree.tsx';
 
 const MAX_LINES_SHOWN = 14;
 /** A tree with more fields than this gets a search, because the browser's own cannot find fields that are not shown. */
 const SEARCH_THRESHOLD = 12;
 
-type ValueViewProps = FieldContext & {
+type ValueViewProps = LeafFieldSharedProps & {
   holder: ValueHolder;
   /** The ID of the pillar that the outline belongs to. */
   pid?: string;
-  origins?: readonly Origin[];
+  origins?: readonly FieldOriginScopes[];
   /** A CSS class that colors the text. */
   tone?: string;
 };
@@ -40,7 +40,7 @@ export function ValueView({ holder, pid, origins = [], tone = '', ...context }: 
   );
 }
 
-function SearchableTree({ leaves, ...context }: FieldContext & { leaves: readonly Leaf[] }) {
+function SearchableTree({ leaves, ...context }: LeafFieldSharedProps & { leaves: readonly Leaf[] }) {
   const [input, setInput] = useState('');
   const searchTerm = input.trim().toLowerCase();
   const matchingLeaves = useMemo(
@@ -78,7 +78,7 @@ function matches({ steps, field }: Leaf, searchTerm: string): boolean {
 
 function getLeaves(
   { fields, outline, value, is_secret, purged, op }: ValueHolder,
-  origins: readonly Origin[],
+  origins: readonly FieldOriginScopes[],
   pid?: string,
 ) {
   if (purged || op === 'delete') return [];

@@ -1,11 +1,11 @@
 import type { PillarView } from '@colonnade/contracts';
-import { describeValue, formatName, type Value } from '@colonnade/value/json';
+import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
 import { outlineToValue, stripGeneratedState, valueToOutline } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
-import { callApi, hasStatus } from '../api/client.ts';
+import { callApi, isApiErrorWithStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { restorePillar } from '../api/pillars.ts';
-import { useSaveLabel } from '../components/confirm.tsx';
+import { useMinionCountSaveLabel } from '../components/confirm.tsx';
 import { Button } from '../components/controls.tsx';
 import { Await } from '../components/states.tsx';
 import { showToast } from '../components/toast.tsx';
@@ -13,34 +13,34 @@ import { ValueDiff } from '../components/value-diff.tsx';
 import { formatAgo } from '../lib/format.ts';
 import { isSameValue, isWholeSecret } from '../lib/values.ts';
 import { Checkbox } from './choices.tsx';
-import { describeMove, MoveImpact, useDeletedNotice } from './concurrent-changes.tsx';
+import { describeMove, MovedPillarImpactNote, useDeletedNotice } from './concurrent-changes.tsx';
 import { describeMergeConflicts } from './conflicts.ts';
-import { getChangeDiagnostics, getTextDiagnostics, hasNewSecret, hasSecretFields } from './diagnostics.ts';
+import { getLostSecretWarnings, getTextDiagnostics, hasNewSecret, hasSecretFields } from './diagnostics.ts';
 import {
   DraftForm,
-  finishDraft,
-  HiddenCheckbox,
+  dropDraftAndCloseEditor,
+  HidePillarCheckbox,
   MarkerHint,
   toDiffSide,
   useDraft,
   usePlaintextSecretWarning,
 } from './draft-form.tsx';
-import { type Draft, findDraft, keepDraftsInMemory } from './drafts.ts';
+import { type Draft, findDraft, markDraftsAsSecret } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import { parseEntry, toEntry } from './entry.ts';
+import { parseEditorContent, toEditorContent } from './entry.ts';
 import { mergeThreeWay, type ThreeWayMergeResult } from './field-merge.ts';
-import { type PendingChange, saveChange } from './save.ts';
-import { useSecretType } from './secret-type.tsx';
-import { type ChangeTask, closeEditor, type EditorRequest } from './task.ts';
+import { saveChange, type UnsavedPillarChange } from './save.ts';
+import { useSecretTypeConfirmation } from './secret-type.tsx';
+import { closeEditor, type EditorRequest, type EditPillarTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
 
 type Content = { outline: Value; hidden: boolean };
 
 /** Edits a pillar's value and shows the diff as the user types. It never overwrites a version that it has not shown. */
-export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
+export function EditPillarForm({ task, minion }: EditorRequest<EditPillarTask>) {
   const loaded = useLoad(async (signal) => {
     const pillar = await callApi('GET /pillars/:pid', { params: { pid: task.pid }, signal });
-    if (isWholeSecret(pillar)) keepDraftsInMemory(pillar.name);
+    if (isWholeSecret(pillar)) markDraftsAsSecret(pillar.name);
     return pillar;
   }, []);
   // A draft must stay accessible even if its pillar was deleted or pillar-api is down.
@@ -52,7 +52,7 @@ export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
           task={task}
           minion={minion}
           initialPillar={initialPillar}
-          isDeleted={hasStatus(loaded.error, 404)}
+          isDeleted={isApiErrorWithStatus(loaded.error, 404)}
         />
       )}
     </Await>
@@ -64,7 +64,7 @@ function Form({
   minion,
   initialPillar,
   isDeleted,
-}: EditorRequest<ChangeTask> & { initialPillar: PillarView; isDeleted: boolean }) {
+}: EditorRequest<EditPillarTask> & { initialPillar: PillarView; isDeleted: boolean }) {
   const [pillar, setPillar] = useState(initialPillar);
   const [draft, update] = useDraft(task, () => createDraft(task, initialPillar));
   const [overwrites, setOverwrites] = useState(false);
@@ -72,7 +72,7 @@ function Form({
   const { entry, base = initialPillar } = draft;
   const isSecret = isWholeSecret(base);
   const stored = getContent(pillar);
-  const parsed = useMemo(() => parseEntry(entry, isSecret), [entry]);
+  const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry]);
   const hasValue = parsed.value !== undefined && !(isSecret && parsed.isEmpty);
   const mine = hasValue ? { outline: parsed.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
@@ -94,19 +94,19 @@ function Form({
     (isSecret || !isSameContent(desired, stored));
   const change = isChanged ? toChange(pillar, desired) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
-  const typeWarning = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
+  const typeWarning = useSecretTypeConfirmation({ ...pillar, is_secret: isSecret }, change?.value);
   const plaintextWarning = usePlaintextSecretWarning(entry, !isSecret, stored.outline);
-  const label = useSaveLabel(pillar.pid);
-  const save = async (submittedChange: PendingChange, reason: string) => {
+  const label = useMinionCountSaveLabel(pillar.pid);
+  const save = async (submittedChange: UnsavedPillarChange, reason: string) => {
     try {
       const { clock } = await saveChange(submittedChange, reason);
-      const valueSuffix = isSecret ? `: ${describeValue(submittedChange.value)}` : '';
+      const valueSuffix = isSecret ? `: ${describeValueShape(submittedChange.value)}` : '';
       // Encrypting a field may have purged the previous version, so there is no undo.
       const undo = sealsField ? undefined : () => restorePillar(pillar, clock, pillar.clock);
       showToast(`${formatName(pillar.name)} was saved${valueSuffix}.`, undo);
-      finishDraft(task);
+      dropDraftAndCloseEditor(task);
     } catch (error) {
-      if (!hasStatus(error, 412)) throw error;
+      if (!isApiErrorWithStatus(error, 412)) throw error;
       setPillar(await callApi('GET /pillars/:pid', { params: { pid: pillar.pid } }));
       setOverwrites(false);
     }
@@ -141,7 +141,9 @@ function Form({
         (hasConflict && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
-            {move && <MoveImpact key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
+            {move && (
+              <MovedPillarImpactNote key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />
+            )}
             {hasSecrecyChanged &&
               'The pillar was changed to or from a secret, so discard this draft and start again.'}
             {describeMergeConflicts(pillar.name, conflicts)}
@@ -165,7 +167,7 @@ function Form({
           {isChanged && !isSecret && <ValueDiff before={toDiffSide(stored)} after={toDiffSide(desired)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
-          {!isSecret && <HiddenCheckbox draft={draft} update={update} />}
+          {!isSecret && <HidePillarCheckbox draft={draft} update={update} />}
         </>
       }
     >
@@ -174,7 +176,7 @@ function Form({
         isSecret={isSecret}
         diagnostics={[
           ...getTextDiagnostics(entry, parsed, isSecret),
-          ...(isChanged && !isSecret ? getChangeDiagnostics(stored.outline, desired.outline) : []),
+          ...(isChanged && !isSecret ? getLostSecretWarnings(stored.outline, desired.outline) : []),
         ]}
         initialValue={getContent(base).outline}
         pillarenv={pillar.pillarenv}
@@ -197,12 +199,12 @@ function describeConflict(pillar: PillarView, move: string, hasTheirValue: boole
   return `the pillar was ${move}.${hasTheirValue ? valueNote : ''} ${author} last changed it ${timeAgo}.`;
 }
 
-function createDraft(task: ChangeTask, pillar: PillarView): Draft {
+function createDraft(task: EditPillarTask, pillar: PillarView): Draft {
   const { outline, hidden } = getContent(pillar);
   const { name, pillarenv } = pillar;
   // Anything typed into a pillar with secret fields could be a new secret.
   const isSecret = isWholeSecret(pillar) || hasSecretFields(outline);
-  const entry = toEntry(isWholeSecret(pillar) ? '' : outline);
+  const entry = toEditorContent(isWholeSecret(pillar) ? '' : outline);
   return { task, name, pillarenv, entry, hidden, isSecret, base: pillar };
 }
 
@@ -225,7 +227,7 @@ function isSameContent(a: Content, b: Content): boolean {
 }
 
 /** A plain pillar that stays plain is saved as a value, because tasks and policy definitions also accept that form. */
-function toChange(pillar: PillarView, { outline, hidden }: Content): PendingChange {
+function toChange(pillar: PillarView, { outline, hidden }: Content): UnsavedPillarChange {
   if (isWholeSecret(pillar)) return { pillar, value: outline };
   const value = pillar.outline === undefined && !hidden ? outlineToValue(outline) : undefined;
   return value === undefined ? { pillar, value: outline, asOutline: { hidden } } : { pillar, value };

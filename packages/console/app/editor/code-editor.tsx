@@ -6,18 +6,18 @@ import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { createAutocomplete } from './autocomplete.ts';
-import { type EditorEntry, toEntry } from './entry.ts';
+import { type EditorContent, toEditorContent } from './entry.ts';
 import { editorTheme, invisibleCharHighlighting, markLines, outlineHighlighting } from './theme.ts';
 
 type CodeEditorProps = {
-  entry: EditorEntry;
+  entry: EditorContent;
   isSecret: boolean;
   takesFocus: boolean;
   /** The lines that have a diagnostic. */
   markedLines: number[];
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;
-  onChange: (entry: EditorEntry) => void;
+  onChange: (entry: EditorContent) => void;
 };
 
 const markedLinesCompartment = new Compartment();
@@ -132,7 +132,7 @@ function preserveLineEndings(
   const after = state.sliceDoc(to);
   if (entry.syntax !== 'text' || !inserted || (before + after).includes('\n')) return false;
   if (!inserted.includes('\r') && !(entry.isCrlf && /.\n|\n./su.test(inserted))) return false;
-  onChange(toEntry(before + inserted + after));
+  onChange(toEditorContent(before + inserted + after));
   return true;
 }
 

@@ -1,19 +1,19 @@
 // Reports what happened to a pillar while it was being edited.
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { hasStatus } from '../api/client.ts';
+import { isApiErrorWithStatus } from '../api/client.ts';
 import { refreshScreen, useLoad } from '../api/load.ts';
-import { readVersions, useImpact } from '../api/pillars.ts';
+import { readVersions, usePillarMinionCounts } from '../api/pillars.ts';
 import { formatAgo, formatCount } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
 import { describeScope } from '../lib/scopes.ts';
 import type { Draft } from './drafts.ts';
 import { closeEditor } from './task.ts';
 
-export type PillarLocation = Pick<Draft, 'name' | 'pillarenv'>;
+export type PillarNameAndScope = Pick<Draft, 'name' | 'pillarenv'>;
 
 /** Returns a phrase such as `moved from db to base`, or an empty string if the pillar was neither moved nor renamed. */
-export function describeMove(from: PillarLocation, to: PillarLocation): string {
+export function describeMove(from: PillarNameAndScope, to: PillarNameAndScope): string {
   const oldScope = describeScope(from.pillarenv).name;
   const newScope = describeScope(to.pillarenv).name;
   return [
@@ -26,8 +26,8 @@ export function describeMove(from: PillarLocation, to: PillarLocation): string {
  * Shows how many minions a save affects after a move. It fetches the count again, because the form's count is for the
  * old location.
  */
-export function MoveImpact({ pid, pillarenv }: { pid: string; pillarenv: string }) {
-  const { data } = useImpact(pid);
+export function MovedPillarImpactNote({ pid, pillarenv }: { pid: string; pillarenv: string }) {
+  const { data } = usePillarMinionCounts(pid);
   const minions =
     data && `, where it is in force on ${formatCount(data.reached - data.overridden, 'minion')}`;
   return (
@@ -45,7 +45,7 @@ export function MoveImpact({ pid, pillarenv }: { pid: string; pillarenv: string 
 export function useDeletedNotice(pid: string, isInitiallyDeleted = false) {
   const [isDeleted, setIsDeleted] = useState(isInitiallyDeleted);
   const onFailure = (error: unknown) => {
-    if (!hasStatus(error, 404)) throw error;
+    if (!isApiErrorWithStatus(error, 404)) throw error;
     setIsDeleted(true);
   };
   return { notice: isDeleted ? <DeletedNotice pid={pid} /> : undefined, onFailure };

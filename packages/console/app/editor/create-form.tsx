@@ -1,4 +1,4 @@
-import { describeValue, formatName, type Value } from '@colonnade/value/json';
+import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
 import {
   createMarker,
   describeFieldPath,
@@ -18,11 +18,11 @@ import { describeScope } from '../lib/scopes.ts';
 import { formatFullValue } from '../lib/values.ts';
 import { RadioGroup } from './choices.tsx';
 import { createPillar, type NewPillarBody, type PillarCreation } from './create-pillar.ts';
-import { findUnsealedFields, getTextDiagnostics, hasSecretFields } from './diagnostics.ts';
+import { findSecretsBecomingPlain, getTextDiagnostics, hasSecretFields } from './diagnostics.ts';
 import {
   DraftForm,
-  finishDraft,
-  HiddenCheckbox,
+  dropDraftAndCloseEditor,
+  HidePillarCheckbox,
   MarkerHint,
   toDiffSide,
   type UpdateDraft,
@@ -31,14 +31,20 @@ import {
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import { type EditorDiagnostic, type EditorEntry, formatEntry, parseEntry, toEntry } from './entry.ts';
-import { findKeptFields, findReorderedLists, pickChangedFields } from './field-merge.ts';
-import { useMergeChoice } from './merge-choice.tsx';
-import { RecipeFields, toGenerateMarker } from './recipe.tsx';
-import { ResultPreview } from './result-preview.tsx';
+import {
+  type EditorContent,
+  type EditorDiagnostic,
+  formatAsEditorContent,
+  parseEditorContent,
+  toEditorContent,
+} from './entry.ts';
+import { findRemovalsIgnoredByMerge, findReorderedLists, pickChangedFields } from './field-merge.ts';
+import { usePartialOverrideChoice } from './merge-choice.tsx';
+import { GeneratedValueRecipeFields, toGenerateMarker } from './recipe.tsx';
+import { MergedValuePreview } from './result-preview.tsx';
 import { countMinions, getScopeMinion } from './scope.ts';
-import { useSecretType } from './secret-type.tsx';
-import type { CreateTask, EditorRequest } from './task.ts';
+import { useSecretTypeConfirmation } from './secret-type.tsx';
+import type { CreatePillarTask, EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
 
 type Choices = NonNullable<Draft['choices']>;
@@ -47,15 +53,18 @@ const KIND_LABELS = { plain: 'Plain', secret: 'Secret', generated: 'Generated' }
 const DEFAULT_CHOICES: Choices = { sort: 'plain', recipe: {} };
 
 /** Creates a pillar: one with a new name, or one that overrides what a scope inherits. */
-export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorRequest<CreateTask>) {
+export function CreatePillarForm({
+  task: requestedTask,
+  minion: shownMinion,
+}: EditorRequest<CreatePillarTask>) {
   const [draft, update] = useDraft(requestedTask, () => createDraft(requestedTask));
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
-  const task = draft.task as CreateTask;
+  const task = draft.task as CreatePillarTask;
   const { name, pillarenv, entry, hidden, choices = DEFAULT_CHOICES } = draft;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
-  const parsed = useMemo(() => parseEntry(entry, isSecret), [entry, isSecret]);
-  const merge = useMergeChoice(draft, initialValue, update);
+  const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry, isSecret]);
+  const merge = usePartialOverrideChoice(draft, initialValue, update);
   const typedValue = parsed.isEmpty ? undefined : parsed.value;
   const valueToWrite =
     merge.isOn && typedValue !== undefined
@@ -66,10 +75,12 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
   const body = value === undefined || problems.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
   const nameProblem = findNameProblem(draft, task);
-  const typeWarning = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
+  const typeWarning = useSecretTypeConfirmation({ pid: undefined, clock: 0, is_secret: isSecret }, value);
   const plaintextWarning = usePlaintextSecretWarning(entry, choices.sort === 'plain', initialValue);
   const keptPaths =
-    merge.isMerged && typedValue !== undefined ? findKeptFields(initialValue, typedValue, merge.appends) : [];
+    merge.isMerged && typedValue !== undefined
+      ? findRemovalsIgnoredByMerge(initialValue, typedValue, merge.appends)
+      : [];
   const reorderedPaths = merge.appends ? findReorderedLists(initialValue, typedValue) : [];
   const isReady =
     name !== '' &&
@@ -80,9 +91,9 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
   const minion = getScopeMinion(pillarenv) ?? shownMinion;
   const save = async (newPillar: PillarCreation, reason: string) => {
     const undo = await createPillar(newPillar, reason);
-    const valueSuffix = isSecret ? `: ${describeValue(value ?? null)}` : '';
+    const valueSuffix = isSecret ? `: ${describeValueShape(value ?? null)}` : '';
     showToast(`${formatName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`, undo);
-    finishDraft(task);
+    dropDraftAndCloseEditor(task);
   };
   return (
     <DraftForm
@@ -106,7 +117,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
           {plaintextWarning.notice}
           {merge.notice}
           {creation && minion && task.name !== undefined && choices.sort === 'plain' && canReadEstate() && (
-            <ResultPreview minion={minion} creation={creation} options={merge.options} />
+            <MergedValuePreview minion={minion} creation={creation} options={merge.options} />
           )}
           {value !== undefined && !isSecret && (
             <>
@@ -115,12 +126,12 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
             </>
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
-          <HiddenCheckbox draft={draft} update={update} />
+          <HidePillarCheckbox draft={draft} update={update} />
         </>
       }
     >
       {choices.sort === 'generated' ? (
-        <RecipeFields
+        <GeneratedValueRecipeFields
           recipe={choices.recipe}
           onChange={(recipe) => update({ choices: { ...choices, recipe } })}
         />
@@ -137,9 +148,11 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
             ...reorderedPaths.map((path) => ({
               text: `A merge appends, so ${describeFieldPath([name, ...path])} keeps its order, and new items come last`,
             })),
-            ...findUnsealedFields(isSecret ? null : (initialValue ?? null), value ?? null).map((path) => ({
-              text: `${path} would not be secret here`,
-            })),
+            ...findSecretsBecomingPlain(isSecret ? null : (initialValue ?? null), value ?? null).map(
+              (path) => ({
+                text: `${path} would not be secret here`,
+              }),
+            ),
           ]}
           initialValue={initialValue}
           pillarenv={pillarenv}
@@ -152,7 +165,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorR
   );
 }
 
-function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; update: UpdateDraft }) {
+function FormHeader({ draft, task, update }: { draft: Draft; task: CreatePillarTask; update: UpdateDraft }) {
   const { choices = DEFAULT_CHOICES } = draft;
   const chooseKind = (sort: Choices['sort']) =>
     update({
@@ -195,39 +208,43 @@ function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; u
   );
 }
 
-function createDraft(task: CreateTask): Draft {
+function createDraft(task: CreatePillarTask): Draft {
   const { name = '', pillarenv, inherits, hidden = false, start = null } = task;
   const sort = inherits === 'secret' ? 'secret' : 'plain';
-  const entry = sort === 'secret' ? toEntry('') : getInitialEntry(task);
+  const entry = sort === 'secret' ? toEditorContent('') : getInitialEntry(task);
   const isSecret = inherits !== undefined || hasSecretFields(start);
   return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...DEFAULT_CHOICES, sort } };
 }
 
 /** Stored secrets cannot be copied from another pillar, so each becomes an empty `!secret`. */
-function getInitialValue({ start }: CreateTask): Value | undefined {
+function getInitialValue({ start }: CreatePillarTask): Value | undefined {
   if (start === undefined) return undefined;
   return mapMarkers(stripGeneratedState(start), ({ tag, marker }) =>
     tag === '!sealed' ? createMarker('!secret', null) : marker,
   );
 }
 
-function getInitialEntry(task: CreateTask): EditorEntry {
+function getInitialEntry(task: CreatePillarTask): EditorContent {
   const initialValue = getInitialValue(task);
-  return initialValue === undefined ? { text: '', syntax: 'yaml' } : toEntry(initialValue);
+  return initialValue === undefined ? { text: '', syntax: 'yaml' } : toEditorContent(initialValue);
 }
 
 /**
  * Returns the editor's content after switching between plain and secret. Plain text carries over into a secret, but
  * text typed as a secret is never unmasked.
  */
-function getEntryForKind(kind: Choices['sort'], { entry, choices }: Draft, task: CreateTask): EditorEntry {
+function getEntryForKind(
+  kind: Choices['sort'],
+  { entry, choices }: Draft,
+  task: CreatePillarTask,
+): EditorContent {
   if (kind !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? getInitialEntry(task)) : entry;
-  if (entry.text === getInitialEntry(task).text) return toEntry('');
+  if (entry.text === getInitialEntry(task).text) return toEditorContent('');
   if (entry.syntax !== 'yaml') return entry;
   // A secret is never parsed as YAML, so convert a mapping or list to JSON to preserve its type.
-  const value = outlineToValue(parseEntry(entry, false).value ?? null);
+  const value = outlineToValue(parseEditorContent(entry, false).value ?? null);
   return typeof value === 'object' && value !== null
-    ? formatEntry('json', value)
+    ? formatAsEditorContent('json', value)
     : { ...entry, syntax: 'text' };
 }
 
@@ -252,7 +269,7 @@ function findMissingSecrets(outline: Value): EditorDiagnostic[] {
     .map(({ path }) => ({ text: `Type the secret for ${describeFieldPath(path)} after its !secret` }));
 }
 
-function findNameProblem({ name, pillarenv }: Draft, task: CreateTask): string | undefined {
+function findNameProblem({ name, pillarenv }: Draft, task: CreatePillarTask): string | undefined {
   if (name === '' || task.name !== undefined) return undefined;
   if (formatName(name) !== name)
     return `The name ${formatName(name)} starts or ends with a space, or contains an invisible character.`;

@@ -6,7 +6,7 @@ import { explainNameConflict, restorePillar, saveValue } from '../api/pillars.ts
 import { Proposed, submitWrite } from '../api/write.ts';
 import { showProposedToast } from '../components/toast.tsx';
 import { describeScope, toApiTarget } from '../lib/scopes.ts';
-import { MERGE_OPTIONS_PILLAR, readVisiblePillars } from './scope.ts';
+import { MERGE_OPTIONS_PILLAR, readOwnAndInheritedPillars } from './scope.ts';
 
 export type NewPillarBody = { value: Value; is_secret?: boolean } | { outline: Value; hidden: boolean };
 export type PillarCreation = { pillarenv: string; name: string; body: NewPillarBody; merges: boolean };
@@ -20,7 +20,7 @@ export type MergeSettings = { ownPillar?: PillarView; options?: Value; appends: 
 
 /** @throws ApiError */
 export async function readMergeSettings(pillarenv: string, name: string): Promise<MergeSettings> {
-  const pillars = await readVisiblePillars(pillarenv, MERGE_OPTIONS_PILLAR);
+  const pillars = await readOwnAndInheritedPillars(pillarenv, MERGE_OPTIONS_PILLAR);
   const entries = pillars.flatMap(listStrategies);
   const defaults = entries.flatMap(([, entry]) => (isMapping(entry) ? [entry.default] : []));
   const explicitStrategy = entries.findLast(([key, entry]) => key === name && !isMapping(entry))?.[1];

@@ -1,5 +1,5 @@
 // Warnings about values that can be saved but may not mean what the user intended.
-import { describeOmission, describeRespelling, type Value } from '@colonnade/value/json';
+import { describeNormalizedScalar, describeSecretYamlOmission, type Value } from '@colonnade/value/json';
 import {
   describeFieldPath,
   findField,
@@ -8,12 +8,12 @@ import {
   listMarkers,
   outlineToValue,
 } from '@colonnade/value/outline';
-import type { EditorDiagnostic, EditorEntry, ParsedEntry } from './entry.ts';
+import type { EditorContent, EditorDiagnostic, ParsedEditorContent } from './entry.ts';
 
 /** Returns the parse error, or warnings about places where the parsed value differs from what was typed. */
 export function getTextDiagnostics(
-  { text, syntax }: EditorEntry,
-  parsed: ParsedEntry,
+  { text, syntax }: EditorContent,
+  parsed: ParsedEditorContent,
   isSecret: boolean,
 ): EditorDiagnostic[] {
   const { value = null, problem, respellings = [], omissions = [] } = parsed;
@@ -27,20 +27,20 @@ export function getTextDiagnostics(
     ...(isFolded ? [{ text: 'YAML joins these lines. To keep them, choose “Text”' }] : []),
     ...omissions
       .filter(({ path }) => isInSecret(value, path))
-      .map((omission) => toLineDiagnostic(omission.line, describeOmission(omission))),
+      .map((omission) => toLineDiagnostic(omission.line, describeSecretYamlOmission(omission))),
     ...respellings.map((respelling) =>
       toLineDiagnostic(
         respelling.line,
-        describeRespelling(respelling, isSecret || isInSecret(value, respelling.path)),
+        describeNormalizedScalar(respelling, isSecret || isInSecret(value, respelling.path)),
       ),
     ),
   ];
 }
 
 /** Warns about secrets and generated values that a change would lose. */
-export function getChangeDiagnostics(before: Value, after: Value): EditorDiagnostic[] {
+export function getLostSecretWarnings(before: Value, after: Value): EditorDiagnostic[] {
   return [
-    ...findUnsealedFields(before, after).map((path) => `${path} is no longer secret`),
+    ...findSecretsBecomingPlain(before, after).map((path) => `${path} is no longer secret`),
     ...findDroppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
   ].map((text) => ({ text }));
 }
@@ -61,7 +61,7 @@ export function hasSecretFields(outline: Value): boolean {
  * Returns the paths of secret fields that would become plain values. List items are skipped, because they may have
  * moved.
  */
-export function findUnsealedFields(before: Value, after: Value): string[] {
+export function findSecretsBecomingPlain(before: Value, after: Value): string[] {
   return listMarkers(before).flatMap(({ tag, path }) => {
     const keys = path.filter((step) => typeof step === 'string');
     const isSecret = tag === '!sealed' || tag === '!secret';

@@ -10,7 +10,7 @@ import { SafeguardList, useSafeguards } from '../components/safeguards.tsx';
 import type { ValueHolder } from '../lib/values.ts';
 import { Checkbox, useAcknowledgedWarning } from './choices.tsx';
 import { type Draft, dropDraft, findDraft, mightContainSecret, putDraft } from './drafts.ts';
-import type { EditorEntry } from './entry.ts';
+import type { EditorContent } from './entry.ts';
 import { hasSecretTag } from './secret-detection.ts';
 import { closeEditor, type EditorTask, editorRequest, getDraftKey } from './task.ts';
 
@@ -36,7 +36,7 @@ function serializeContent({ name, entry, hidden, choices }: Draft): string {
 }
 
 /** Drops a draft that was saved, proposed or discarded, and closes its editor. */
-export function finishDraft(task: EditorTask): void {
+export function dropDraftAndCloseEditor(task: EditorTask): void {
   dropDraft(task);
   // The user may have opened another draft while this one was being saved.
   if (editorRequest.value && getDraftKey(editorRequest.value.task) === getDraftKey(task)) closeEditor();
@@ -65,7 +65,7 @@ type FormProps = {
 /** Lays out the field and its outcome side by side, above the buttons. */
 export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
-  const finish = () => finishDraft(draft.task);
+  const finish = () => dropDraftAndCloseEditor(draft.task);
   const safeguards = useSafeguards(draft.pillarenv);
   const isHeld = Boolean(safeguards.data?.covering.length);
   const buttons = (
@@ -104,7 +104,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
   );
 }
 
-export function HiddenCheckbox({ draft, update }: { draft: Draft; update: UpdateDraft }) {
+export function HidePillarCheckbox({ draft, update }: { draft: Draft; update: UpdateDraft }) {
   return (
     <Checkbox isChecked={draft.hidden} onChange={(hidden) => update({ hidden })}>
       Hidden: minions get it only through references
@@ -116,7 +116,7 @@ export function HiddenCheckbox({ draft, update }: { draft: Draft; update: Update
  * Asks for confirmation before a new `!secret` is saved as readable text.
  * @param stored the pillar's current value
  */
-export function usePlaintextSecretWarning({ text, syntax }: EditorEntry, isPlain: boolean, stored?: Value) {
+export function usePlaintextSecretWarning({ text, syntax }: EditorContent, isPlain: boolean, stored?: Value) {
   const countSegments = (value: Value | undefined) =>
     typeof value === 'string' ? value.split('!secret').length : 1;
   const isNew =

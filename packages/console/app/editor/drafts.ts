@@ -3,16 +3,16 @@ import type { PillarView } from '@colonnade/contracts';
 import { parseValue, stringifyOrdered } from '@colonnade/value/json';
 import { effect, signal } from '@preact/signals';
 import { user } from '../api/client.ts';
-import type { EditorEntry } from './entry.ts';
-import type { PendingChange } from './save.ts';
+import type { EditorContent } from './entry.ts';
+import type { UnsavedPillarChange } from './save.ts';
 import { hasSuspiciousTag } from './secret-detection.ts';
-import { type EditorTask, getDraftKey, type MinionId } from './task.ts';
+import { type EditorTask, getDraftKey, type MasterAndMinionId } from './task.ts';
 
 export type Draft = {
   task: EditorTask;
   name: string;
   pillarenv: string;
-  entry: EditorEntry;
+  entry: EditorContent;
   hidden: boolean;
   /** Whether the draft has ever held a secret. Once true, it stays true. */
   isSecret: boolean;
@@ -24,10 +24,10 @@ export type Draft = {
     recipe: Record<string, string>;
     onlyChanges?: boolean;
     /** The text that was typed before the user switched to Secret. */
-    plain?: EditorEntry;
+    plain?: EditorContent;
   };
   /** If set, this minion's screen shows the draft as if it were saved. */
-  preview?: { minion: MinionId; change: PendingChange };
+  preview?: { minion: MasterAndMinionId; change: UnsavedPillarChange };
 };
 
 type DraftStore = { owner: string | undefined; all: readonly Draft[] };
@@ -63,7 +63,7 @@ function listDraftsExcept(task: EditorTask): Draft[] {
  * Keeps drafts with this name out of sessionStorage. After a pillar is sealed, its drafts and those of its overrides
  * still contain the old value.
  */
-export function keepDraftsInMemory(name: string): void {
+export function markDraftsAsSecret(name: string): void {
   const drafts = draftStore.value.all.map((draft) =>
     draft.name === name ? { ...draft, isSecret: true } : draft,
   );

@@ -13,23 +13,23 @@ import { formatJson, isSameValue } from '../lib/values.ts';
 
 export type Syntax = 'text' | 'yaml' | 'json';
 /** The editor's content. The editor turns CRLF into LF, so `isCrlf` records the original line endings. */
-export type EditorEntry = { text: string; syntax: Syntax; isCrlf?: boolean };
+export type EditorContent = { text: string; syntax: Syntax; isCrlf?: boolean };
 /** A message for the user. Line numbers start at 1. */
 export type EditorDiagnostic = { text: string; line?: number };
-export type ParsedEntry = Partial<ParsedInput> & { problem?: EditorDiagnostic };
+export type ParsedEditorContent = Partial<ParsedInput> & { problem?: EditorDiagnostic };
 
 /** The maximum nesting depth that pillar-api allows. */
 const MAX_DEPTH = 32;
 
 /** A string with mixed line endings is edited as JSON, where each line ending is visible. */
-export function toEntry(value: Value): EditorEntry {
-  if (typeof value !== 'string') return formatEntry('yaml', value);
+export function toEditorContent(value: Value): EditorContent {
+  if (typeof value !== 'string') return formatAsEditorContent('yaml', value);
   if (!value.includes('\r')) return { text: value, syntax: 'text' };
-  if (/[\r\n]/u.test(value.replaceAll('\r\n', ''))) return formatEntry('json', value);
+  if (/[\r\n]/u.test(value.replaceAll('\r\n', ''))) return formatAsEditorContent('json', value);
   return { text: value.replaceAll('\r\n', '\n'), syntax: 'text', isCrlf: true };
 }
 
-export function formatEntry(syntax: 'yaml' | 'json', value: Value): EditorEntry {
+export function formatAsEditorContent(syntax: 'yaml' | 'json', value: Value): EditorContent {
   return { text: syntax === 'yaml' ? outlineToYaml(value) : formatJson(value, '\n'), syntax };
 }
 
@@ -38,25 +38,28 @@ export function formatEntry(syntax: 'yaml' | 'json', value: Value): EditorEntry 
  * with. Otherwise the text is left alone, because the user is choosing how to interpret it.
  */
 export function switchSyntax(
-  entry: EditorEntry,
+  entry: EditorContent,
   syntax: Syntax,
   initialValue: Value | undefined,
-): EditorEntry {
-  const { value, isEmpty } = parseEntry(entry, false);
+): EditorContent {
+  const { value, isEmpty } = parseEditorContent(entry, false);
   const isUntouched = isSameValue(value, initialValue);
   if (value === undefined || isEmpty) return { ...entry, syntax };
   if (syntax === 'text') {
-    const asPlainText = isUntouched ? toEntry(value) : undefined;
+    const asPlainText = isUntouched ? toEditorContent(value) : undefined;
     return asPlainText?.syntax === 'text' ? asPlainText : { ...entry, syntax };
   }
-  return isUntouched || entry.syntax !== 'text' ? formatEntry(syntax, value) : { ...entry, syntax };
+  return isUntouched || entry.syntax !== 'text' ? formatAsEditorContent(syntax, value) : { ...entry, syntax };
 }
 
 /**
  * Parses an outline or the value of a secret. As in the CLI, a single-line secret loses its trailing newline, which the
  * user cannot see.
  */
-export function parseEntry({ text, syntax, isCrlf }: EditorEntry, isSecret: boolean): ParsedEntry {
+export function parseEditorContent(
+  { text, syntax, isCrlf }: EditorContent,
+  isSecret: boolean,
+): ParsedEditorContent {
   const exactText = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
   const format = { text: isSecret ? asText : asExactText, yaml: asOutlineYaml, json: asJson }[syntax];
   if (syntax !== 'text' && text.trim() === '') return { isEmpty: true };
@@ -95,13 +98,13 @@ function findMarkerLine(text: string, outline: Value, message: string): number |
  * Reads a file into an entry. The extension selects YAML or JSON, and other files are read as text, as in the CLI.
  * @throws Error
  */
-export async function readFileAsEntry(file: File, isSecret: boolean): Promise<EditorEntry> {
+export async function readFileAsEditorContent(file: File, isSecret: boolean): Promise<EditorContent> {
   const text = decodeUtf8(await file.arrayBuffer());
   const normalized = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
   if (/\.json$/iu.test(file.name)) return { text: normalized, syntax: 'json' };
   return !isSecret && /\.ya?ml$/iu.test(file.name)
     ? { text: normalized, syntax: 'yaml' }
-    : toEntry(asText(text).value);
+    : toEditorContent(asText(text).value);
 }
 
 function decodeUtf8(bytes: ArrayBuffer): string {

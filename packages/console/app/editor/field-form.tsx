@@ -1,27 +1,32 @@
-import { describeValue, escapeInvisible } from '@colonnade/value/json';
+import { describeValueShape, escapeInvisible } from '@colonnade/value/json';
 import { createMarker, findField, parsePath, setField } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { ApiError, callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { saveOutline } from '../api/pillars.ts';
-import { useSaveLabel } from '../components/confirm.tsx';
+import { useMinionCountSaveLabel } from '../components/confirm.tsx';
 import { Await } from '../components/states.tsx';
 import { showToast } from '../components/toast.tsx';
 import { isSameValue } from '../lib/values.ts';
-import { describeMove, MoveImpact, type PillarLocation, useDeletedNotice } from './concurrent-changes.tsx';
+import {
+  describeMove,
+  MovedPillarImpactNote,
+  type PillarNameAndScope,
+  useDeletedNotice,
+} from './concurrent-changes.tsx';
 import { getTextDiagnostics } from './diagnostics.ts';
-import { DraftForm, finishDraft, useDraft } from './draft-form.tsx';
+import { DraftForm, dropDraftAndCloseEditor, useDraft } from './draft-form.tsx';
 import { findDraft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import { parseEntry, toEntry } from './entry.ts';
-import { useSecretType } from './secret-type.tsx';
-import type { FieldTask } from './task.ts';
+import { parseEditorContent, toEditorContent } from './entry.ts';
+import { useSecretTypeConfirmation } from './secret-type.tsx';
+import type { ReplaceSecretFieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
 
 /** Replaces one secret field, provided that it has not changed since the user saw it. */
-export function FieldForm({ task }: { task: FieldTask }) {
+export function ReplaceSecretFieldForm({ task }: { task: ReplaceSecretFieldTask }) {
   const [existingDraft] = useState(findDraft(task));
-  const loaded = useLoad(async (signal): Promise<PillarLocation> => {
+  const loaded = useLoad(async (signal): Promise<PillarNameAndScope> => {
     if (existingDraft !== undefined) return existingDraft;
     return getFieldLocation(
       await callApi('GET /pillars/:pid', { params: { pid: task.pid }, signal }),
@@ -35,26 +40,30 @@ export function FieldForm({ task }: { task: FieldTask }) {
   );
 }
 
-function getFieldLocation({ name, pillarenv }: PillarLocation, field: string): PillarLocation {
+function getFieldLocation({ name, pillarenv }: PillarNameAndScope, field: string): PillarNameAndScope {
   return { name: field === '' ? name : `${name}:${field}`, pillarenv };
 }
 
-function Form({ task, ...initialLocation }: PillarLocation & { task: FieldTask }) {
+function Form({ task, ...initialLocation }: PillarNameAndScope & { task: ReplaceSecretFieldTask }) {
   const { pid, field, marker } = task;
   const [draft, update] = useDraft(task, () => ({
     task,
     ...initialLocation,
-    entry: toEntry(''),
+    entry: toEditorContent(''),
     hidden: false,
     isSecret: true,
   }));
   const [fieldLocation, setFieldLocation] = useState(initialLocation);
   const move = describeMove(initialLocation, fieldLocation);
   const deletion = useDeletedNotice(pid);
-  const parsed = parseEntry(draft.entry, true);
+  const parsed = parseEditorContent(draft.entry, true);
   const value = parsed.isEmpty ? undefined : (parsed.value ?? undefined);
-  const label = useSaveLabel(pid);
-  const typeWarning = useSecretType({ pid, clock: 0, is_secret: true }, value, field || undefined);
+  const label = useMinionCountSaveLabel(pid);
+  const typeWarning = useSecretTypeConfirmation(
+    { pid, clock: 0, is_secret: true },
+    value,
+    field || undefined,
+  );
   const save = async (reason: string) => {
     const pillar = await callApi('GET /pillars/:pid', { params: { pid } });
     const outline = pillar.outline ?? null;
@@ -65,8 +74,8 @@ function Form({ task, ...initialLocation }: PillarLocation & { task: FieldTask }
     if (describeMove(fieldLocation, getFieldLocation(pillar, field)) !== '')
       return setFieldLocation(getFieldLocation(pillar, field));
     await saveOutline(pillar, setField(outline, keys, createMarker('!secret', value ?? null)), reason);
-    showToast(`${escapeInvisible(field) || 'The value'} was saved: ${describeValue(value ?? null)}.`);
-    finishDraft(task);
+    showToast(`${escapeInvisible(field) || 'The value'} was saved: ${describeValueShape(value ?? null)}.`);
+    dropDraftAndCloseEditor(task);
   };
   return (
     <DraftForm
@@ -83,7 +92,7 @@ function Form({ task, ...initialLocation }: PillarLocation & { task: FieldTask }
         (move && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> the pillar was {move}.{' '}
-            <MoveImpact key={move} pid={pid} pillarenv={fieldLocation.pillarenv} />
+            <MovedPillarImpactNote key={move} pid={pid} pillarenv={fieldLocation.pillarenv} />
           </div>
         ))
       }

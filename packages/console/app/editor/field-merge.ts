@@ -6,7 +6,7 @@ import {
   toOrderedObject,
   type Value,
   type ValueObject,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value/json';
 import { isMarker, listSealedFields } from '@colonnade/value/outline';
 
@@ -21,7 +21,7 @@ export type MergeConflict = { path: string[]; kind: 'value' | 'order' | 'deleted
 export type ThreeWayMergeResult = { outline: Value; conflicts: MergeConflict[] };
 
 /** Whether an outline is a mapping whose fields are merged individually. */
-export function hasFields(outline: Field): outline is ValueObject {
+export function isMergeableMapping(outline: Field): outline is ValueObject {
   return isMapping(outline) && !isMarker(outline);
 }
 
@@ -50,7 +50,7 @@ function mergeField(
   if (isIdentical(theirs, base)) return mine;
   // If both sides added a mapping under the same key, merge their fields.
   const original = base === undefined ? toOrderedObject([]) : base;
-  if (!hasFields(original) || !hasFields(mine) || !hasFields(theirs)) {
+  if (!isMergeableMapping(original) || !isMergeableMapping(mine) || !isMergeableMapping(theirs)) {
     conflicts.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
     return mine;
   }
@@ -93,7 +93,7 @@ function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] 
 function isInSameOrder(left: string[], right: string[]): boolean {
   const inLeft = new Set(left);
   const inRight = new Set(right);
-  return valuesIdentical(
+  return valuesEqualWithKeyOrder(
     left.filter((key) => inRight.has(key)),
     right.filter((key) => inLeft.has(key)),
   );
@@ -109,7 +109,7 @@ export function pickChangedFields(inherited: Field, desired: Value, appends = fa
     const added = subtractItems(desired, inherited);
     return added.length === 0 ? undefined : added;
   }
-  if (!hasFields(inherited) || !hasFields(desired))
+  if (!isMergeableMapping(inherited) || !isMergeableMapping(desired))
     return isIdentical(inherited, desired) ? undefined : desired;
   const members = orderedEntries(desired).flatMap(([key, member]) => {
     const changed = pickChangedFields(getField(inherited, key), member, appends);
@@ -119,7 +119,7 @@ export function pickChangedFields(inherited: Field, desired: Value, appends = fa
 }
 
 /** Returns the paths of the fields and lists where `desired` removes something that a merge would keep. */
-export function findKeptFields(inherited: Field, desired: Field, appends: boolean): string[][] {
+export function findRemovalsIgnoredByMerge(inherited: Field, desired: Field, appends: boolean): string[][] {
   return findPaths(inherited, desired, (before, after) =>
     Array.isArray(before) && Array.isArray(after)
       ? appends && subtractItems(before, after).length > 0
@@ -136,7 +136,7 @@ export function findReorderedLists(inherited: Field, desired: Field): string[][]
       Array.isArray(before) &&
       Array.isArray(after) &&
       subtractItems(before, after).length === 0 &&
-      !valuesIdentical(before, after.slice(0, before.length)),
+      !valuesEqualWithKeyOrder(before, after.slice(0, before.length)),
   );
 }
 
@@ -146,7 +146,8 @@ function findPaths(
   desired: Field,
   test: (before: Field, after: Field) => boolean,
 ): string[][] {
-  if (!hasFields(inherited) || !hasFields(desired)) return test(inherited, desired) ? [[]] : [];
+  if (!isMergeableMapping(inherited) || !isMergeableMapping(desired))
+    return test(inherited, desired) ? [[]] : [];
   return orderedEntries(inherited).flatMap(([key, member]) =>
     findPaths(member, getField(desired, key), test).map((path) => [key, ...path]),
   );
@@ -159,7 +160,7 @@ function subtractItems(list: Value[], other: Value[]): Value[] {
 }
 
 function isIdentical(a: Field, b: Field): boolean {
-  return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
+  return a === undefined || b === undefined ? a === b : valuesEqualWithKeyOrder(a, b);
 }
 
 function listKeys(mapping: ValueObject): string[] {

@@ -1,28 +1,29 @@
 import { formatName, type Value } from '@colonnade/value/json';
 import { useLoad } from '../api/load.ts';
 import { hasPermissionOn } from '../api/permissions.ts';
-import { toPolicyDefinition } from '../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { Checkbox } from './choices.tsx';
 import { readMergeSettings } from './create-pillar.ts';
 import type { UpdateDraft } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
-import { hasFields } from './field-merge.ts';
+import { isMergeableMapping } from './field-merge.ts';
 import { getScopeMinion, MERGE_OPTIONS_PILLAR } from './scope.ts';
-import type { CreateTask } from './task.ts';
+import type { CreatePillarTask } from './task.ts';
 
 /**
  * Offers to override only some fields of an inherited mapping. In the result, `isOn` means that only the changed fields
  * are saved, `options` is the `colonnade_merge` value that this requires, and `isMerged` means that the new pillar
  * would be merged with the inherited one.
  */
-export function useMergeChoice(
+export function usePartialOverrideChoice(
   { task, name, pillarenv, choices }: Draft,
   inheritedValue: Value | undefined,
   update: UpdateDraft,
 ) {
-  const isCompound = hasFields(inheritedValue) || Array.isArray(inheritedValue);
-  const canMerge = isCompound && name !== MERGE_OPTIONS_PILLAR && toPolicyDefinition(name) === undefined;
+  const isCompound = isMergeableMapping(inheritedValue) || Array.isArray(inheritedValue);
+  const canMerge =
+    isCompound && name !== MERGE_OPTIONS_PILLAR && toPolicyDefinitionSummary(name) === undefined;
   const { data, error } = useLoad(() => (canMerge ? readMergeSettings(pillarenv, name) : undefined), []);
   const mergeOff = {
     isOn: false,
@@ -45,7 +46,7 @@ export function useMergeChoice(
   if (Array.isArray(inheritedValue) && !appends) return mergeOff;
   if (!isMerged && !hasPermissionOn('pillar:write', { pillarenv, name: MERGE_OPTIONS_PILLAR }))
     return mergeOff;
-  const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
+  const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreatePillarTask);
   const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
   // Merging is off by default in a collection, because it would also change how its minions' overrides are applied.
   const isOn = choices.onlyChanges ?? (isMerged || (getScopeMinion(pillarenv) !== undefined && isHarmless));

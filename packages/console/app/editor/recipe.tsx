@@ -48,7 +48,13 @@ function parseOption(id: string, text: string): Value {
   return id === 'length' && /^\d{1,9}$/u.test(text) ? BigInt(text) : text;
 }
 
-export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (recipe: Recipe) => void }) {
+export function GeneratedValueRecipeFields({
+  recipe,
+  onChange,
+}: {
+  recipe: Recipe;
+  onChange: (recipe: Recipe) => void;
+}) {
   const { type = 'password' } = recipe;
   const setOption = (id: string, text: string) => onChange({ ...recipe, [id]: text });
   return (

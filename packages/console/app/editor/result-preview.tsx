@@ -16,9 +16,9 @@ import { formatFullValue, type ValueHolder } from '../lib/values.ts';
 import type { NewPillarBody, PillarCreation } from './create-pillar.ts';
 import { toDiffSide } from './draft-form.tsx';
 import { MERGE_OPTIONS_PILLAR } from './scope.ts';
-import type { MinionId } from './task.ts';
+import type { MasterAndMinionId } from './task.ts';
 
-type ResultPreviewProps = { minion: MinionId; creation: PillarCreation; options: Value | undefined };
+type ResultPreviewProps = { minion: MasterAndMinionId; creation: PillarCreation; options: Value | undefined };
 type Key = ExplainResponse['keys'][number];
 
 const DEBOUNCE_MS = 300;
@@ -27,7 +27,11 @@ const DEBOUNCE_MS = 300;
  * Shows what a minion would get from a new pillar, according to the server's merge.
  * @param options a new `colonnade_merge`
  */
-export function ResultPreview({ minion, creation: { pillarenv, name, body }, options }: ResultPreviewProps) {
+export function MergedValuePreview({
+  minion,
+  creation: { pillarenv, name, body },
+  options,
+}: ResultPreviewProps) {
   const baseChange = { op: 'set', ...toApiTarget(pillarenv) } as const;
   const changes = [
     { ...baseChange, name, ...redactSecrets(body) },

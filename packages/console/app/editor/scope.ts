@@ -2,12 +2,12 @@
 import type { PillarView } from '@colonnade/contracts';
 import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
 import { orderedEntries, type Value } from '@colonnade/value/json';
-import { formatReference, isGeneratedName, valueToOutline } from '@colonnade/value/outline';
+import { formatReference, isGeneratedPillarName, valueToOutline } from '@colonnade/value/outline';
 import { callApi, canReadEstate } from '../api/client.ts';
 import { PAGE_SIZE, readPages } from '../api/load.ts';
-import { toPolicyDefinition } from '../lib/policies.ts';
-import { hasFields } from './field-merge.ts';
-import type { MinionId } from './task.ts';
+import { toPolicyDefinitionSummary } from '../lib/policies.ts';
+import { isMergeableMapping } from './field-merge.ts';
+import type { MasterAndMinionId } from './task.ts';
 
 /** The name of the pillar that configures how other pillars are merged. */
 export const MERGE_OPTIONS_PILLAR = 'colonnade_merge';
@@ -17,7 +17,7 @@ const MAX_PILLARS = 2000;
 const MAX_SCOPES = 100;
 
 /** Returns undefined unless the scope belongs to a single minion. */
-export function getScopeMinion(pillarenv: string): MinionId | undefined {
+export function getScopeMinion(pillarenv: string): MasterAndMinionId | undefined {
   const env = parseEnv(pillarenv);
   return env.kind === 'minion' ? { master: env.master, minion_id: env.minionId } : undefined;
 }
@@ -26,7 +26,7 @@ export function getScopeMinion(pillarenv: string): MinionId | undefined {
  * Reads the pillars that every minion in a scope gets, most general first.
  * @throws ApiError
  */
-export async function readVisiblePillars(pillarenv: string, name?: string): Promise<PillarView[]> {
+export async function readOwnAndInheritedPillars(pillarenv: string, name?: string): Promise<PillarView[]> {
   const scopes = (await readScopes(pillarenv)).slice(-MAX_SCOPES);
   const pillars = await readPages(
     (cursor) =>
@@ -52,21 +52,26 @@ async function readScopes(pillarenv: string): Promise<string[]> {
  * Lists the paths that a reference can use, for the minion if one is given and otherwise for the scope.
  * @throws ApiError
  */
-export async function readReferencePaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
-  const pillars = await readVisiblePillars(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
+export async function readReferenceablePaths(
+  pillarenv: string,
+  minion?: MasterAndMinionId,
+): Promise<string[]> {
+  const pillars = await readOwnAndInheritedPillars(
+    minion ? minionEnv(minion.minion_id, minion.master) : pillarenv,
+  );
   const paths = pillars
     .filter(
       (pillar) =>
         pillar.name !== MERGE_OPTIONS_PILLAR &&
-        !isGeneratedName(pillar.name) &&
-        !toPolicyDefinition(pillar.name, pillar),
+        !isGeneratedPillarName(pillar.name) &&
+        !toPolicyDefinitionSummary(pillar.name, pillar),
     )
     .flatMap(({ name, value, outline }) => listPaths(name, outline ?? valueToOutline(value), []));
   return [...new Set(paths)];
 }
 
 function listPaths(name: string, outline: Value, steps: string[]): string[] {
-  const members = hasFields(outline) ? orderedEntries(outline) : [];
+  const members = isMergeableMapping(outline) ? orderedEntries(outline) : [];
   return [
     formatReference(name, steps),
     ...members.flatMap(([key, member]) => listPaths(name, member, [...steps, key])),

@@ -1,6 +1,6 @@
 import type { PillarView } from '@colonnade/contracts';
 import {
-  describeValue,
+  describeValueShape,
   describeValueType,
   getValueType,
   tryParseJson,
@@ -10,13 +10,13 @@ import {
 import { callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { useAcknowledgedWarning } from './choices.tsx';
-import { parseEntry } from './entry.ts';
+import { parseEditorContent } from './entry.ts';
 
 /**
  * Prevents a secret's type from changing unnoticed. `notice` describes what would be saved and asks for confirmation if
  * the type is in doubt, and `isSettled` is true once saving is allowed. A new secret has no pid.
  */
-export function useSecretType(
+export function useSecretTypeConfirmation(
   { pid, clock, is_secret }: Pick<PillarView, 'clock' | 'is_secret'> & { pid: string | undefined },
   value: Value | undefined,
   field?: string,
@@ -39,7 +39,7 @@ export function useSecretType(
   );
   const notice = canCheck && (
     <>
-      <p class="faint">To be saved: {describeValue(value)}.</p>
+      <p class="faint">To be saved: {describeValueShape(value)}.</p>
       {warning.notice}
     </>
   );
@@ -60,6 +60,6 @@ function getTypeWarning(value: Value, oldType: ValueType | null): string | undef
 /** Explains why a string that starts like JSON is not valid JSON. Returns an empty string for any other value. */
 function describeJsonProblem(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
-  const { problem } = parseEntry({ text, syntax: 'json' }, true);
+  const { problem } = parseEditorContent({ text, syntax: 'json' }, true);
   return problem === undefined ? '' : ` It is not valid JSON: ${problem.text}.`;
 }

@@ -1,9 +1,9 @@
 import type { Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 
-export type ChangeTask = { kind: 'change'; pid: string };
-export type FieldTask = { kind: 'field'; pid: string; field: string; marker: Value };
-export type CreateTask = {
+export type EditPillarTask = { kind: 'change'; pid: string };
+export type ReplaceSecretFieldTask = { kind: 'field'; pid: string; field: string; marker: Value };
+export type CreatePillarTask = {
   kind: 'create';
   pillarenv: string;
   /** Other scopes that the user may choose. */
@@ -22,13 +22,13 @@ export type CreateTask = {
   hiddenBelow?: readonly string[];
 };
 
-export type EditorTask = ChangeTask | FieldTask | CreateTask;
-export type MinionId = { master: string; minion_id: string };
+export type EditorTask = EditPillarTask | ReplaceSecretFieldTask | CreatePillarTask;
+export type MasterAndMinionId = { master: string; minion_id: string };
 
 /** `minion` is set when the editor is opened from a minion's screen. */
 export type EditorRequest<T extends EditorTask = EditorTask> = {
   task: T;
-  minion?: MinionId;
+  minion?: MasterAndMinionId;
   onClose?: () => void;
 };
 

@@ -8,17 +8,17 @@ import { ActionError } from '../components/states.tsx';
 import { Checkbox, RadioGroup } from './choices.tsx';
 import { CodeEditor, goToLine } from './code-editor.tsx';
 import {
+  type EditorContent,
   type EditorDiagnostic,
-  type EditorEntry,
-  readFileAsEntry,
+  readFileAsEditorContent,
   type Syntax,
   switchSyntax,
 } from './entry.ts';
-import { readReferencePaths } from './scope.ts';
-import type { MinionId } from './task.ts';
+import { readReferenceablePaths } from './scope.ts';
+import type { MasterAndMinionId } from './task.ts';
 
 type FieldProps = {
-  entry: EditorEntry;
+  entry: EditorContent;
   /** Whether the whole text is a secret and must be masked. */
   isSecret: boolean;
   diagnostics: EditorDiagnostic[];
@@ -26,9 +26,9 @@ type FieldProps = {
   initialValue?: Value;
   /** References can name the pillars of this pillarenv. */
   pillarenv: string;
-  minion?: MinionId;
+  minion?: MasterAndMinionId;
   takesFocus?: boolean;
-  onChange: (entry: EditorEntry) => void;
+  onChange: (entry: EditorContent) => void;
 };
 
 const MAX_DIAGNOSTICS_SHOWN = 3;
@@ -75,7 +75,7 @@ export function ValueField({
             type="file"
             onChange={({ currentTarget }) => {
               const [file] = currentTarget.files ?? [];
-              if (file !== undefined) run(() => readFileAsEntry(file, isSecret).then(onChange));
+              if (file !== undefined) run(() => readFileAsEditorContent(file, isSecret).then(onChange));
               currentTarget.value = '';
             }}
           />
@@ -117,12 +117,12 @@ function isLong(text: string): boolean {
 }
 
 /** Loads the paths once, when the user starts typing a reference. */
-function usePaths(pillarenv: string, minion: MinionId | undefined) {
+function usePaths(pillarenv: string, minion: MasterAndMinionId | undefined) {
   const [pathsError, setPathsError] = useState<Error>();
   const getPaths = useMemo(() => {
     let paths: Promise<string[]> | undefined;
     return () => {
-      paths ??= readReferencePaths(pillarenv, minion).catch((error: Error) => {
+      paths ??= readReferenceablePaths(pillarenv, minion).catch((error: Error) => {
         setPathsError(error);
         return [];
       });

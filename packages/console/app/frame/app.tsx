@@ -2,7 +2,7 @@ import type { HealthReport } from '@colonnade/contracts';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { callApi, canReadEstate, user } from '../api/client.ts';
 import { type LoadState, useLoad } from '../api/load.ts';
-import { useRoleTree } from '../api/permissions.ts';
+import { useCollectionTreeForPermissions } from '../api/permissions.ts';
 import { readWaitingProposals } from '../api/proposals.ts';
 import { Button } from '../components/controls.tsx';
 import { AccessDenied, EmptyState } from '../components/states.tsx';
@@ -10,21 +10,21 @@ import { Toast } from '../components/toast.tsx';
 import { EditorHost } from '../editor/host.tsx';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { linkTo, navigate, route } from '../lib/router.ts';
-import { Activity } from '../screens/activity/activity.tsx';
-import { Collections } from '../screens/collections/collections.tsx';
-import { Minion } from '../screens/minion/minion.tsx';
+import { ActivityScreen } from '../screens/activity/activity.tsx';
+import { CollectionsScreen } from '../screens/collections/collections.tsx';
+import { MinionScreen } from '../screens/minion/minion.tsx';
 import { Minions } from '../screens/minions/minions.tsx';
-import { Overview } from '../screens/overview/overview.tsx';
-import { Pillar } from '../screens/pillar/pillar.tsx';
-import { Proposal } from '../screens/proposals/proposal.tsx';
-import { Proposals } from '../screens/proposals/proposals.tsx';
-import { System } from '../screens/system/system.tsx';
+import { OverviewScreen } from '../screens/overview/overview.tsx';
+import { PillarScreen } from '../screens/pillar/pillar.tsx';
+import { ProposalScreen } from '../screens/proposals/proposal.tsx';
+import { ProposalsScreen } from '../screens/proposals/proposals.tsx';
+import { SystemScreen } from '../screens/system/system.tsx';
 import { isSystemView } from '../screens/system/views.ts';
-import { Tokens } from '../screens/tokens/tokens.tsx';
+import { TokensScreen } from '../screens/tokens/tokens.tsx';
 import { listShortcutScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
-import { WriteDialog } from './write-dialog.tsx';
+import { WritePromptDialog } from './write-dialog.tsx';
 
 const HEALTH_POLL_MS = 3000;
 const SYSTEM_POLL_MS = 5000;
@@ -54,7 +54,7 @@ function Console() {
     [screen === 'proposals' && linkTo(path)],
     BADGE_POLL_MS,
   );
-  useRoleTree();
+  useCollectionTreeForPermissions();
   useScreenShortcuts();
   useEffect(() => {
     document.title = `${screen === 'pillars' ? 'pillar' : (path.at(-1) ?? screen)} · Colonnade`;
@@ -69,7 +69,7 @@ function Console() {
         <Screen key={view === undefined ? screen : 'system'} path={path} health={health} />
       </main>
       <EditorHost />
-      <WriteDialog />
+      <WritePromptDialog />
       <Toast />
     </>
   );
@@ -96,15 +96,15 @@ function Screen({ path, health }: { path: string[]; health: LoadState<HealthRepo
   if (view && !canReadEstate()) return <AccessDenied subject="the state of the installation" />;
   if (screen === 'minions' && second && !canReadEstate())
     return <AccessDenied subject="everything a minion gets" />;
-  if (screen === 'overview') return <Overview health={health} />;
+  if (screen === 'overview') return <OverviewScreen health={health} />;
   if (screen === 'minions')
-    return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
-  if (screen === 'pillars' && first) return <Pillar key={first} pid={first} />;
-  if (screen === 'collections') return <Collections id={first} />;
-  if (screen === 'proposals') return first ? <Proposal key={first} id={first} /> : <Proposals />;
-  if (screen === 'tokens') return <Tokens />;
-  if (screen === 'activity') return <Activity />;
-  if (view) return <System view={view} item={second} health={health} />;
+    return first && second ? <MinionScreen key={linkTo(path)} master={first} id={second} /> : <Minions />;
+  if (screen === 'pillars' && first) return <PillarScreen key={first} pid={first} />;
+  if (screen === 'collections') return <CollectionsScreen id={first} />;
+  if (screen === 'proposals') return first ? <ProposalScreen key={first} id={first} /> : <ProposalsScreen />;
+  if (screen === 'tokens') return <TokensScreen />;
+  if (screen === 'activity') return <ActivityScreen />;
+  if (view) return <SystemScreen view={view} item={second} health={health} />;
   return (
     <EmptyState title="There is no such screen">
       <a href={linkTo(['overview'])}>Go to the overview</a>

@@ -4,7 +4,7 @@ import { callApi, canReadEstate } from '../api/client.ts';
 import { PAGE_SIZE, readPages } from '../api/load.ts';
 import type { IconName } from '../components/icon.tsx';
 import { flattenOutline } from '../lib/fields.ts';
-import { toPolicyDefinition } from '../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../lib/policies.ts';
 import { linkTo } from '../lib/router.ts';
 import { describeScope, getShortHostname } from '../lib/scopes.ts';
 import { formatShortValue } from '../lib/values.ts';
@@ -100,7 +100,7 @@ async function findPillars(
   return pillars
     .sort((a, b) => a.name.localeCompare(b.name))
     .map((pillar) => {
-      const definition = toPolicyDefinition(pillar.name, pillar);
+      const definition = toPolicyDefinitionSummary(pillar.name, pillar);
       return {
         icon: definition ? 'run' : pillar.is_secret ? 'lock' : 'key',
         kind: `${definition?.kind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,

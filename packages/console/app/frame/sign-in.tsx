@@ -1,9 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
-import { callApi, hasStatus, sendRequest, signInNote, user } from '../api/client.ts';
+import { callApi, isApiErrorWithStatus, sendRequest, signInNote, user } from '../api/client.ts';
 import { completeIssuerSignIn, redirectToIssuer } from '../api/issuer.ts';
 import { resumeSession, signIn } from '../api/session.ts';
 import { showToast } from '../components/toast.tsx';
-import { useFocus } from '../lib/keyboard.ts';
+import { useFocusOnMount } from '../lib/keyboard.ts';
 import { route, setQuery } from '../lib/router.ts';
 
 /** Signs in with the issuer's response, the cookie, or the link that `npm start` prints. */
@@ -14,7 +14,7 @@ export async function signInAtStart(): Promise<void> {
   } catch (error) {
     showFailure(error as Error);
   }
-  await signInByLink();
+  await signInByOneTimeLink();
 }
 
 async function signInWith(token: string): Promise<void> {
@@ -32,14 +32,14 @@ function useHasIssuer(): boolean {
   useEffect(() => {
     callApi('GET /sign-in').then(
       ({ methods }) => setHasIssuer(methods.includes('browser')),
-      (error: Error) => hasStatus(error, 401) || showFailure(error),
+      (error: Error) => isApiErrorWithStatus(error, 401) || showFailure(error),
     );
   }, []);
   return hasIssuer;
 }
 
 /** Removes the single-use code of the `npm start` link from the URL, and exchanges it for a token. */
-export async function signInByLink(): Promise<void> {
+export async function signInByOneTimeLink(): Promise<void> {
   const { code } = route.value.query;
   if (code === undefined) return;
   setQuery({ code: undefined });
@@ -57,13 +57,13 @@ export async function signInByLink(): Promise<void> {
 }
 
 export function SignIn() {
-  const field = useFocus<HTMLInputElement>();
+  const field = useFocusOnMount<HTMLInputElement>();
   const hasIssuer = useHasIssuer();
   const onSubmit = (event: Event) => {
     event.preventDefault();
     const token = field.current?.value.trim().replace(/^Bearer\s+/iu, '') ?? '';
     signInWith(encodeURI(token.toWellFormed())).catch((error: Error) => {
-      if (hasStatus(error, 401)) signInNote.value = 'This token is invalid or has expired.';
+      if (isApiErrorWithStatus(error, 401)) signInNote.value = 'This token is invalid or has expired.';
       else showFailure(error);
     });
   };

@@ -3,7 +3,7 @@ import { user } from '../api/client.ts';
 import { signOut } from '../api/session.ts';
 import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
-import { describeRoles } from '../components/states.tsx';
+import { describeCurrentUserRoles } from '../components/states.tsx';
 import { DraftsMenu } from '../editor/drafts-menu.tsx';
 import { formatTimeOfDay } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
@@ -60,7 +60,7 @@ function Account() {
         <p>
           <b>{name}</b>
           <br />
-          <span class="faint">{describeRoles()}.</span>
+          <span class="faint">{describeCurrentUserRoles()}.</span>
         </p>
         <ul>
           {Object.entries({ ...SHORTCUTS, 'Screens: g, then': listShortcutScreens().map((id) => id[0]) }).map(

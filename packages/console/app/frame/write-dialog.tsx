@@ -1,7 +1,7 @@
 import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type WriteDecision, type WritePrompt, type WriteTarget, writePrompts } from '../api/write.ts';
+import { type WritePrompt, type WritePromptAnswer, type WriteTarget, writePrompts } from '../api/write.ts';
 import { ConfirmForm } from '../components/confirm.tsx';
 import { Button } from '../components/controls.tsx';
 import { useReasonField } from '../components/reason.tsx';
@@ -11,7 +11,7 @@ import { describeScope } from '../lib/scopes.ts';
  * Asks the user how a write should proceed. The form that started the write stays open behind the dialog, with its
  * draft.
  */
-export function WriteDialog() {
+export function WritePromptDialog() {
   const [prompt] = writePrompts.value;
   // Cancel pending writes, so that the next user of this tab does not inherit them.
   useEffect(
@@ -29,7 +29,7 @@ function Dialog({ prompt }: { prompt: WritePrompt }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { reason, field } = useReasonField('Reason', prompt.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const finish = (mode?: WriteDecision['mode']) => {
+  const finish = (mode?: WritePromptAnswer['mode']) => {
     // Closing the dialog restores the focus.
     dialog.current?.close();
     writePrompts.value = writePrompts.value.filter((other) => other !== prompt);
@@ -83,7 +83,7 @@ function Dialog({ prompt }: { prompt: WritePrompt }) {
 function getPrimaryAction({ repository, held, schemaViolation }: WritePrompt): {
   title: string;
   action: string;
-  mode: WriteDecision['mode'];
+  mode: WritePromptAnswer['mode'];
 } {
   if (schemaViolation !== undefined)
     return { title: 'Refused by a schema', action: 'Emergency', mode: 'emergency' };

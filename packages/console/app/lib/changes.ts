@@ -1,5 +1,5 @@
 // Describes the differences between two values, path by path.
-import { buildChangeView, type ChangeSides } from '@colonnade/value/changes';
+import { type BeforeAfterOutlines, buildValueChangeDisplay } from '@colonnade/value/changes';
 import { findDifferences, type ValueDifference } from '@colonnade/value/diff';
 import { escapeInvisible, isMapping, type Value } from '@colonnade/value/json';
 import { describeFieldPath, formatFieldPath, isMarker, valueToOutline } from '@colonnade/value/outline';
@@ -39,7 +39,7 @@ function isReordering({ before, after }: ValueDifference): boolean {
 }
 
 /** Describes another value relative to the one shown: `was 30`, or `site9:port was 30` if one field differs. */
-export function describeOtherValue(
+export function describeRelativeToShownValue(
   displayed: ValueHolder,
   verb: 'was' | 'is now',
   other: ValueHolder,
@@ -120,9 +120,9 @@ function describeDifference(change: ValueDifference, format: (change: FormattedC
 }
 
 /** Describes a replaced secret or a rotation, where the old and new values would tell a reader nothing. */
-function describeOpaqueChange(sides: ChangeSides): string | undefined {
+function describeOpaqueChange(sides: BeforeAfterOutlines): string | undefined {
   if (!isMarker(sides.before) || !isMarker(sides.after)) return undefined;
-  const { lines, note } = buildChangeView(sides);
+  const { lines, note } = buildValueChangeDisplay(sides);
   return lines.length === 0 ? note : undefined;
 }
 

@@ -5,7 +5,7 @@ import { escapeMultiline } from './values.ts';
  * Escapes invisible characters in all text on the page, as `explain` does. The names of users, minions and collections
  * can also contain bidirectional controls, and handling them here means that no screen can forget to.
  */
-export function escapeAllText(): void {
+export function installInvisibleTextEscaping(): void {
   const previousHook = options.vnode;
   options.vnode = (vnode) => {
     // Preact keeps the content of a text node as its props.

@@ -15,7 +15,7 @@ import {
 
 export type Leaf = { steps: readonly PathStep[]; field: ExplainedField };
 /** The environments that contribute one part of a merged value. The path consists of plain keys. */
-export type Origin = { path: readonly string[]; from: string[] };
+export type FieldOriginScopes = { path: readonly string[]; from: string[] };
 
 /** Converts the fields that `explain` resolved for a minion into leaves. */
 export function toLeaves(fields: readonly ExplainedField[]): Leaf[] {
@@ -26,7 +26,7 @@ export function toLeaves(fields: readonly ExplainedField[]): Leaf[] {
  * Returns the leaves of an outline without resolving anything. Each takes its origin from the nearest path at or above
  * it.
  */
-export function flattenOutline(outline: Value, origins: readonly Origin[], pid?: string): Leaf[] {
+export function flattenOutline(outline: Value, origins: readonly FieldOriginScopes[], pid?: string): Leaf[] {
   const byPath = new Map(origins.map(({ path, from }) => [JSON.stringify(path), from]));
   const walk = (value: Value, steps: PathStep[], parentOrigins: string[]): Leaf[] => {
     const plainPath = steps.map((step) => String(typeof step === 'string' ? decodeOutlineKey(step) : step));

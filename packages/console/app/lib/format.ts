@@ -41,13 +41,13 @@ export function formatCount(count: number, noun: string): string {
 }
 
 /** Formats a time for `<input type="datetime-local">`. */
-export function toLocalInput(time: Time | undefined): string {
+export function toDateTimeLocalInput(time: Time | undefined): string {
   const date = new Date(time ?? Number.NaN);
   if (Number.isNaN(date.getTime())) return '';
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
 /** Converts the value of a `datetime-local` input to the API's format. Returns undefined if the input is empty. */
-export function fromLocalInput(text: string): string | undefined {
+export function fromDateTimeLocalInput(text: string): string | undefined {
   return new Date(text).toJSON() ?? undefined;
 }

@@ -14,7 +14,7 @@ export function useShortcuts(onKey: (event: KeyboardEvent) => void): void {
 }
 
 /** Returns a ref whose element is focused when it mounts. */
-export function useFocus<T extends HTMLElement>() {
+export function useFocusOnMount<T extends HTMLElement>() {
   const ref = useRef<T>(null);
   useLayoutEffect(() => ref.current?.focus(), []);
   return ref;

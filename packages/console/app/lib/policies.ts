@@ -10,13 +10,13 @@ const RUN_MODE_LABELS: Record<string, string> = {
 };
 
 /** `summary` is undefined until the value is loaded. */
-export type PolicyDefinition = { kind: DefinitionKind; id: string; summary?: string };
+export type PolicyDefinitionSummary = { kind: DefinitionKind; id: string; summary?: string };
 
 /** Returns the rule, directive or technique that a pillar defines, or undefined for an ordinary pillar. */
-export function toPolicyDefinition(
+export function toPolicyDefinitionSummary(
   name: string,
   { value, is_secret }: ValueHolder = {},
-): PolicyDefinition | undefined {
+): PolicyDefinitionSummary | undefined {
   const kind = getDefinitionKind(name);
   if (kind === undefined || is_secret) return undefined;
   const id = name.slice(kind.length + 1);

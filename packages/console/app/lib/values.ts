@@ -5,7 +5,7 @@ import {
   stringifyOrdered,
   type Value,
   type ValueObject,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value/json';
 
 import {
@@ -39,7 +39,7 @@ export function isWholeSecret({ is_secret, outline, fields }: ValueHolder): bool
 }
 
 /** Whether a marker is a stop of an export, which fails on purpose. */
-export function isStop(marker: Value | undefined): boolean {
+export function isExportStopMarker(marker: Value | undefined): boolean {
   return (
     getMarkerTag(marker) === '!ref' &&
     String(getMarkerContent(marker as ValueObject)).startsWith('colonnade_stop:')
@@ -49,7 +49,7 @@ export function isStop(marker: Value | undefined): boolean {
 /** Formats the value that a minion gets for one field, on one line. */
 export function formatField({ value, is_secret, marker, fault }: ExplainedField): string {
   if (getMarkerTag(marker) === '!remove') return '(removed)';
-  if (fault !== undefined) return isStop(marker) ? '(stopped)' : '(broken)';
+  if (fault !== undefined) return isExportStopMarker(marker) ? '(stopped)' : '(broken)';
   if (typeof value !== 'object' || value === null) return formatShortValue({ value, is_secret });
   return escapeInvisible(formatOutline(value)).replaceAll('"*******"', MASK).slice(0, MAX_LINE_CHARS);
 }
@@ -133,7 +133,7 @@ function formatMarker(marker: ValueObject): string {
 
 /** Whether both values are defined and identical, including their key order. */
 export function isSameValue(a: Value | undefined, b: Value | undefined): boolean {
-  return a !== undefined && b !== undefined && valuesIdentical(a, b);
+  return a !== undefined && b !== undefined && valuesEqualWithKeyOrder(a, b);
 }
 
 /** Wraps part of an outline for the functions above. Scalars are shown without quotes where possible. */

@@ -29,50 +29,50 @@ export const AUDIT_LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] a
 export const AUDIT_API_GROUP = 'colonnade';
 export const AUDIT_API_VERSION = 'v1';
 /** Set to `true` on a record whose bodies were left out because it was too large, as Kubernetes does. */
-export const AUDIT_TRUNCATED = 'audit.k8s.io/truncated';
+export const TRUNCATED_ANNOTATION = 'audit.k8s.io/truncated';
 /** On records of bus calls: the user that the calling service claims to be acting for. */
-export const AUDIT_ON_BEHALF_OF = 'colonnade/on-behalf-of';
+export const ON_BEHALF_OF_ANNOTATION = 'colonnade/on-behalf-of';
 /**
  * Set to `true` on gaps, and on records that are kept regardless of policy (docs/security/audit.md, "What is always
  * recorded").
  */
-export const AUDIT_FLOOR = 'colonnade/floor';
+export const ALWAYS_RECORDED_ANNOTATION = 'colonnade/floor';
 /** The request's trace ID, when tracing is enabled. */
-export const AUDIT_TRACE_ID = 'colonnade/trace-id';
+export const TRACE_ID_ANNOTATION = 'colonnade/trace-id';
 /** On the record of one change in a batch: the audit ID of the request that made the change. */
-export const AUDIT_PART_OF = 'colonnade/part-of';
+export const PARENT_REQUEST_ANNOTATION = 'colonnade/part-of';
 /** The `MASTER/ID` of the minion whose own pillar a completed request or a change affected. */
-export const AUDIT_MINION = 'colonnade/minion';
+export const MINION_ANNOTATION = 'colonnade/minion';
 /** The Salt environment of a root pillar that is not in `base`. */
-export const AUDIT_ENVIRONMENT = 'colonnade/environment';
+export const ENVIRONMENT_ANNOTATION = 'colonnade/environment';
 /** The pillarenv and name of a pillar before and after a move or a rename. */
-export const AUDIT_MOVE = {
+export const MOVE_ANNOTATIONS = {
   from: { pillarenv: 'colonnade/from-scope', name: 'colonnade/from-name' },
   to: { pillarenv: 'colonnade/to-scope', name: 'colonnade/to-name' },
 } as const;
 /** Set to `true` on the record of one change in a batch, if it put back an earlier version of a pillar. */
-export const AUDIT_RESTORED = 'colonnade/restored';
+export const RESTORED_ANNOTATION = 'colonnade/restored';
 /** The `reason` of the error that a request ended with, such as `breaks_schema`. */
-export const AUDIT_CAUSE = 'colonnade/cause';
+export const ERROR_REASON_ANNOTATION = 'colonnade/cause';
 /** Set to `true` on a completed request that only showed what it would change. */
-export const AUDIT_DRY_RUN = 'colonnade/dry-run';
+export const DRY_RUN_ANNOTATION = 'colonnade/dry-run';
 /** The reason that the caller gave for a completed request. */
-export const AUDIT_REASON = 'colonnade/reason';
+export const REASON_ANNOTATION = 'colonnade/reason';
 /** Summarizes a completed write when its object does not show what changed, as in `collections: web, eu`. */
-export const AUDIT_SUMMARY = 'colonnade/summary';
+export const SUMMARY_ANNOTATION = 'colonnade/summary';
 /** The repository, commit and plan digest of a completed pull, plan or apply. */
-export const AUDIT_REPOSITORY = 'colonnade/repository';
-export const AUDIT_COMMIT = 'colonnade/commit';
-export const AUDIT_DIGEST = 'colonnade/digest';
+export const REPOSITORY_ANNOTATION = 'colonnade/repository';
+export const COMMIT_ANNOTATION = 'colonnade/commit';
+export const PLAN_DIGEST_ANNOTATION = 'colonnade/digest';
 /** The proposal that a request creates or acts on, and the users whose approvals let it be applied. */
-export const AUDIT_PROPOSAL = 'colonnade/proposal';
-export const AUDIT_APPROVERS = 'colonnade/approvers';
+export const PROPOSAL_ANNOTATION = 'colonnade/proposal';
+export const APPROVERS_ANNOTATION = 'colonnade/approvers';
 /** The protections that apply to a write, and any other user names that they attribute the write to. */
-export const AUDIT_PROTECTIONS = 'colonnade/protections';
-export const AUDIT_COUNTS_AS = 'colonnade/counts-as';
-export const AUDIT_EMERGENCY = 'colonnade/emergency';
+export const PROTECTIONS_ANNOTATION = 'colonnade/protections';
+export const ATTRIBUTED_USERS_ANNOTATION = 'colonnade/counts-as';
+export const EMERGENCY_ANNOTATION = 'colonnade/emergency';
 /** The result of a change to the estate, or of closing a proposal. Other failed requests have no result. */
-export const AUDIT_RESULT = 'colonnade/result';
+export const RESULT_ANNOTATION = 'colonnade/result';
 export type AuditResult =
   | 'written'
   | 'held'
@@ -82,15 +82,15 @@ export type AuditResult =
   | 'rejected'
   | 'withdrawn';
 /** The author of the proposal that a request applied. The history attributes the change to this user. */
-export const AUDIT_AUTHOR = 'colonnade/author';
+export const PROPOSAL_AUTHOR_ANNOTATION = 'colonnade/author';
 /** The clock of the version that a completed reveal showed. */
-export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
+export const REVEALED_CLOCK_ANNOTATION = 'colonnade/revealed-clock';
 /** The space-separated IDs of the fields that a completed reveal showed. If absent, all fields count as shown. */
-export const AUDIT_REVEALED_FIELDS = 'colonnade/revealed-fields';
+export const REVEALED_FIELDS_ANNOTATION = 'colonnade/revealed-fields';
 /** `true` if an inventory was identical to the stored one. */
-export const AUDIT_UNCHANGED = 'colonnade/unchanged';
+export const UNCHANGED_INVENTORY_ANNOTATION = 'colonnade/unchanged';
 /** The name of the cluster that a kube-apiserver event came from. */
-export const AUDIT_CLUSTER = 'colonnade/cluster';
+export const CLUSTER_ANNOTATION = 'colonnade/cluster';
 
 export const zObjectRef = z.strictObject({
   resource: z.string().optional(),
@@ -153,10 +153,10 @@ export function decodeAuditMessage(payload: Uint8Array): readonly AuditEvent[] {
 }
 
 /** The event that audit-sink publishes to EVENTS when the audit log needs attention. */
-export const AUDIT_ALERT = 'audit.alert';
-export const AUDIT_ALERT_SUBJECT = buildSubject('events', AUDIT_ALERT);
+export const AUDIT_ALERT_EVENT_TYPE = 'audit.alert';
+export const AUDIT_ALERT_SUBJECT = buildSubject('events', AUDIT_ALERT_EVENT_TYPE);
 /** The CloudEvents `source` of audit alerts. */
-export const AUDIT_SOURCE = 'urn:colonnade:audit';
+export const AUDIT_ALERT_EVENT_SOURCE = 'urn:colonnade:audit';
 
 /**
  * `backlog`: a backend's backlog has reached 70% of its limit.
@@ -168,9 +168,9 @@ export type AuditAlertKind = 'backlog' | 'backend_failing' | 'gap_refused' | 'ga
 
 export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, details: Value): CloudEvent {
   return buildSystemEvent({
-    type: AUDIT_ALERT,
+    type: AUDIT_ALERT_EVENT_TYPE,
     id: randomUUID(),
-    source: AUDIT_SOURCE,
+    source: AUDIT_ALERT_EVENT_SOURCE,
     subject: `/audit/${backend}`,
     incarnation: '',
     data: { alert, backend, details },

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { AUDIT_FLOOR, type AuditBackend, type AuditEvent } from './audit.ts';
+import { ALWAYS_RECORDED_ANNOTATION, type AuditBackend, type AuditEvent } from './audit.ts';
 
 /** Why records are missing from a backend. */
 export const GAP_REASONS = {
@@ -57,7 +57,7 @@ export function buildGapEvent(gap: AuditGap, stream: string, time: string): Audi
     requestReceivedTimestamp: time,
     stageTimestamp: time,
     annotations: {
-      [AUDIT_FLOOR]: 'true',
+      [ALWAYS_RECORDED_ANNOTATION]: 'true',
       'colonnade/backend': backend,
       'colonnade/gap-reason': reason,
       'colonnade/gap-from': String(from),

@@ -5,7 +5,7 @@ import { zTimeInput } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 
 /** The outcomes of a recorded request. `read` is the catch-all, and includes calls between services. */
-export const AUDIT_KINDS = ['change', 'reveal', 'refused', 'failed', 'read'] as const;
+export const AUDIT_OUTCOME_KINDS = ['change', 'reveal', 'refused', 'failed', 'read'] as const;
 
 const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 characters');
 
@@ -19,7 +19,7 @@ export const zAuditFilter = z.strictObject({
   cluster: zText.optional(),
   audit_id: zText.optional(),
   kind: z
-    .enum([...AUDIT_KINDS, 'notable'], `must be notable, or one of ${AUDIT_KINDS.join(', ')}`)
+    .enum([...AUDIT_OUTCOME_KINDS, 'notable'], `must be notable, or one of ${AUDIT_OUTCOME_KINDS.join(', ')}`)
     .optional(),
   since: zTimeInput.optional(),
   until: zTimeInput.optional(),
@@ -31,7 +31,7 @@ const zPillarLocation = z.strictObject({ pillarenv: z.string(), name: z.string()
 export const zAuditEntry = z.strictObject({
   audit_id: z.string(),
   at: z.string(),
-  kind: z.enum(AUDIT_KINDS),
+  kind: z.enum(AUDIT_OUTCOME_KINDS),
   user: z.string(),
   source_ip: z.string(),
   verb: z.string(),
@@ -120,7 +120,7 @@ export const auditSearch = defineEndpoint({
 });
 
 /** The same search, answered by the audit-sink that writes the copy of the log. */
-export const auditSearchCopy = defineEndpoint({
+export const auditSearchLogCopy = defineEndpoint({
   ...auditSearch,
   subject: buildSubject('audit-log', 'search-copy'),
 });

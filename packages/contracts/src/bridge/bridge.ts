@@ -6,10 +6,10 @@ import { zMasterId, zMinionId } from '../names.ts';
 import { zPillarenvRequest } from '../pillars/merger.ts';
 
 /** Keys, functions, messages and ACL rules of the Redis bridge between Salt masters and pillar-merger. */
-export const BRIDGE_EVENT = 'master_get_pillar_data';
+export const GET_PILLAR_EVENT = 'master_get_pillar_data';
 /** Asks for a pillar that the minion won't receive, so the request leaves its state alone. */
-export const COMPARE_EVENT = 'master_compare_pillar_data';
-export const BRIDGE_GROUP = 'mergers';
+export const COMPARE_PILLAR_EVENT = 'master_compare_pillar_data';
+export const BRIDGE_CONSUMER_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
 /** Holds the name of a merger that has recently passed its checks. */
 export const BRIDGE_HEALTHY_KEY = 'colonnade:bridge:fit';
@@ -18,7 +18,7 @@ export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
 export const BRIDGE_FN_REPLY = 'colonnade_bridge_reply';
 /** The only field of a stream entry. */
-export const BRIDGE_FIELD = 'data';
+export const BRIDGE_PAYLOAD_FIELD = 'data';
 
 export function bridgeRequestKey(master: string): string {
   return `colonnade:bridge:req:${master}`;
@@ -44,7 +44,7 @@ export const zBridgeRefresh = z.strictObject({
 /** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
 export const zBridgeRequest = z.strictObject({
   v: int({ min: 1, max: 1 }),
-  event: z.enum([BRIDGE_EVENT, COMPARE_EVENT]),
+  event: z.enum([GET_PILLAR_EVENT, COMPARE_PILLAR_EVENT]),
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest,
@@ -82,7 +82,7 @@ export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
  * The path at which Salt finds a minion's collections. Effects use it as a path, and a minion's policies as a key, so
  * that a change of membership counts as a change of the pillar.
  */
-export const COLLECTIONS_KEY = 'colonnade:collections';
+export const COLLECTIONS_PILLAR_PATH = 'colonnade:collections';
 
 /** The minion's collections and their ancestors, sorted. Mergers up to 0.4.0 don't send them. */
 const zCollections = z.array(z.string()).optional();

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { decodeTree, int, parseMessage } from '../bus/codec.ts';
 import { zMasterId } from '../names.ts';
-import { compareIds } from './id-order.ts';
+import { compareIdsBytewise } from './id-order.ts';
 
 export const BRIDGE_STATUS_EVENT = 'master_status';
 
@@ -17,7 +17,7 @@ const zCause = z.string().regex(/^[a-z_]{1,32}$/u);
 const zLine = z.string().regex(/^[^\p{Cc}\p{Cs}]{1,512}$/u);
 
 /** All of a host's accepted keys above `after`, up to and including `up_to`. A missing bound is an open end. */
-const zKeyPage = z
+const zAcceptedMinionKeyPage = z
   .strictObject({
     after: zLine.optional(),
     up_to: zLine.optional(),
@@ -37,11 +37,12 @@ const zKeyPage = z
     ({ after = '', up_to, accepted }) =>
       accepted.every(
         ({ id }, index) =>
-          compareIds(accepted[index - 1]?.id ?? after, id) < 0 && compareIds(id, up_to ?? id) <= 0,
+          compareIdsBytewise(accepted[index - 1]?.id ?? after, id) < 0 &&
+          compareIdsBytewise(id, up_to ?? id) <= 0,
       ),
     'the keys must be sorted, and within the bounds',
   );
-export type KeyPage = z.infer<typeof zKeyPage>;
+export type AcceptedMinionKeyPage = z.infer<typeof zAcceptedMinionKeyPage>;
 
 /** A report that needs several messages has its summary in the first one, and keys in the others. */
 const zSummary = z.strictObject({
@@ -59,7 +60,7 @@ const contentFields = {
   master: zMasterId,
   host: zHost,
   summary: zSummary.optional(),
-  keys: zKeyPage.optional(),
+  keys: zAcceptedMinionKeyPage.optional(),
 };
 
 const zBridgeStatus = z.strictObject({
@@ -97,7 +98,7 @@ const QUOTED_EVENT = `"${BRIDGE_STATUS_EVENT}"`;
  * Returns undefined for any other message, usually without parsing it.
  * @throws ColonnadeError `bad_request`
  */
-export function readBridgeStatus(json: Buffer): BridgeStatus | undefined {
+export function tryDecodeBridgeStatus(json: Buffer): BridgeStatus | undefined {
   if (!json.includes(QUOTED_EVENT)) return undefined;
   const tree = parseMessage(json);
   const isStatus = (tree as { event?: unknown } | null)?.event === BRIDGE_STATUS_EVENT;

@@ -3,15 +3,15 @@ import { describe, test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { decode, encodeText } from '../bus/codec.ts';
-import { BRIDGE_EVENT, zBridgeReply, zBridgeRequest } from './bridge.ts';
-import { readBridgeReply, readBridgeRequest, writeBridgeRequest } from './wire.ts';
+import { GET_PILLAR_EVENT, zBridgeReply, zBridgeRequest } from './bridge.ts';
+import { decodeBridgeReply, decodeBridgeRequest, encodeBridgeRequest } from './wire.ts';
 
 const text = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 40 });
 const request = fc
   .record(
     {
       v: fc.constant(1 as const),
-      event: fc.constant(BRIDGE_EVENT),
+      event: fc.constant(GET_PILLAR_EVENT),
       master: fc.constantFrom('m1', 'a.b-c_D'),
       minion_id: fc.constantFrom('web-1', 'ä"\\.example'),
       pillarenv: fc.constantFrom('auto', 'base,prod'),
@@ -26,7 +26,7 @@ const request = fc
   .filter(({ minion_id }) => !minion_id.includes('\\'));
 const validRequest = {
   v: 1,
-  event: BRIDGE_EVENT,
+  event: GET_PILLAR_EVENT,
   master: 'm1',
   minion_id: 'web-1',
   pillarenv: 'auto',
@@ -38,10 +38,10 @@ describe('the handwritten codec for bridge messages', () => {
   test('writes and reads a request exactly as the schema does', () => {
     fc.assert(
       fc.property(request, (bridgeRequest) => {
-        const json = writeBridgeRequest(bridgeRequest);
+        const json = encodeBridgeRequest(bridgeRequest);
         assert.equal(json, encodeText(zBridgeRequest, bridgeRequest));
         const bytes = Buffer.from(json);
-        assert.deepEqual({ ...readBridgeRequest(bytes) }, { ...decode(zBridgeRequest, bytes) });
+        assert.deepEqual({ ...decodeBridgeRequest(bytes) }, { ...decode(zBridgeRequest, bytes) });
       }),
     );
   });
@@ -83,7 +83,7 @@ describe('the handwritten codec for bridge messages', () => {
       const expected = captureError(() => decode(zBridgeRequest, bytes));
       assert.equal(typeof expected, 'string');
       assert.equal(
-        captureError(() => readBridgeRequest(bytes)),
+        captureError(() => decodeBridgeRequest(bytes)),
         expected,
       );
     });
@@ -96,7 +96,7 @@ describe('the handwritten codec for bridge messages', () => {
   ];
   for (const reply of replies) {
     test(`reads ${reply} as the schema does`, () => {
-      const actual = readBridgeReply(reply);
+      const actual = decodeBridgeReply(reply);
       const expected = decode(zBridgeReply, reply);
       assert.equal(actual.ok, expected.ok);
       if (actual.ok && expected.ok) {
@@ -118,7 +118,7 @@ describe('the handwritten codec for bridge messages', () => {
     '[]',
   ]) {
     test(`rejects ${reply}`, () => {
-      assert.throws(() => readBridgeReply(reply), { code: 'bad_request' });
+      assert.throws(() => decodeBridgeReply(reply), { code: 'bad_request' });
     });
   }
 });

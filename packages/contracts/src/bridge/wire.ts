@@ -5,9 +5,9 @@ import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zPillarenvRequest } from '../pillars/merger.ts';
 import {
-  BRIDGE_EVENT,
   type BridgeReply,
   type BridgeRequest,
+  GET_PILLAR_EVENT,
   zBridgeReply,
   zBridgeRequest,
 } from './bridge.ts';
@@ -21,7 +21,7 @@ const REQUEST_KEY_COUNT = 7;
 const REPLY_KEY_COUNT = 6;
 
 /** Serializes a request as canonical JSON. */
-export function writeBridgeRequest(request: BridgeRequest): string {
+export function encodeBridgeRequest(request: BridgeRequest): string {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
   const digest =
@@ -36,7 +36,7 @@ export function writeBridgeRequest(request: BridgeRequest): string {
 }
 
 /** @throws ColonnadeError `bad_request` with the first invalid field, or the position of the JSON syntax error */
-export function readBridgeRequest(bytes: Uint8Array): BridgeRequest {
+export function decodeBridgeRequest(bytes: Uint8Array): BridgeRequest {
   const tree = parseMessage(bytes);
   return tryFastDecodeRequest(tree) ?? decodeTree(zBridgeRequest, tree);
 }
@@ -52,7 +52,7 @@ function tryFastDecodeRequest(tree: Value): BridgeRequest | undefined {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
   const passesFastChecks =
     v === 1n &&
-    event === BRIDGE_EVENT &&
+    event === GET_PILLAR_EVENT &&
     isIntAtLeast(ttl_ms, LIMITS.bridgeTtlMinMs) &&
     (!hasSentAt || isIntAtLeast(sent_at_ms, 0)) &&
     isBoundedString(token, 1, 8192) &&
@@ -73,7 +73,7 @@ function isIntAtLeast(value: Value | undefined, min: number): boolean {
 }
 
 /** @throws ColonnadeError `bad_request` */
-export function readBridgeReply(text: string): BridgeReply {
+export function decodeBridgeReply(text: string): BridgeReply {
   const tree = parseMessage(text);
   const passesFastChecks =
     hasKeyCount(tree, REPLY_KEY_COUNT) &&

@@ -13,7 +13,7 @@ export function startCall(budgetMs: number): CallContext {
 }
 
 /** Starts a call with a new deadline for the same user and request. */
-export function restartCall(budgetMs: number, call: CallContext): CallContext {
+export function withNewDeadline(budgetMs: number, call: CallContext): CallContext {
   return { ...call, ...startCall(budgetMs) };
 }
 

@@ -70,7 +70,10 @@ export const affectedMinionsConsumer: ConsumerDefinition = {
 };
 
 /** Service events have their own consumer, so that a flood of them does not delay the estate's events. */
-export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
+export const serviceEventHooksConsumer: ConsumerDefinition = {
+  ...hooksConsumer,
+  stream: SERVICE_EVENTS_STREAM,
+};
 
 /** The durable consumers that provisioning looks for in every installation. */
 export const CONSUMERS: readonly ConsumerDefinition[] = [
@@ -78,7 +81,7 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
   auditWebhookConsumer,
   hooksConsumer,
   affectedMinionsConsumer,
-  serviceHooksConsumer,
+  serviceEventHooksConsumer,
 ];
 
 /** Every durable consumer that can exist. Permissions, `status` and `health` are derived from this list. */

@@ -102,9 +102,9 @@ export function batchSchema<S extends z.ZodType>(item: S) {
 export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */
 export const HEADER_USER = 'Colonnade-User';
-export const HEADER_BUDGET_MS = 'Colonnade-Budget-Ms';
+export const HEADER_TIME_BUDGET_MS = 'Colonnade-Budget-Ms';
 /**
  * Used by endpoints with encrypted responses. It carries the caller's public key in the request and the server's in the
  * response.
  */
-export const HEADER_REPLY_KEY = 'Colonnade-Reply-Key';
+export const HEADER_REPLY_PUBLIC_KEY = 'Colonnade-Reply-Key';

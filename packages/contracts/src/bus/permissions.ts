@@ -7,7 +7,7 @@ import {
   auditDeadSubject,
   auditSubject,
 } from '../audit/audit.ts';
-import { auditSearch, auditSearchCopy } from '../audit/search.ts';
+import { auditSearch, auditSearchLogCopy } from '../audit/search.ts';
 import {
   ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
@@ -22,46 +22,51 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../events/service-events.ts';
-import { estateRecordOutcomes, estateRecordVerdicts } from '../health/minion-states.ts';
+import { estateRecordGenerationVerdicts, estateRecordRequestOutcomes } from '../health/minion-states.ts';
 import { peerSubject } from '../health/peer-messages.ts';
 import { VITALS_SUBJECT } from '../health/vitals.ts';
 import {
   HOOK_HISTORY_PREFIX,
   HOOK_HISTORY_STREAM,
   hookRunnerSubject,
-  hooksGenerate,
-  hooksRetry,
-  hooksRun,
+  hooksRequestGeneration,
+  hooksRetryServiceEvent,
+  hooksRunVetoEvent,
 } from '../hooks/hooks.ts';
 import {
-  hooksGeneration,
-  hooksGenerations,
+  hooksGenerationProgress,
+  hooksGetGeneration,
   hooksHistory,
   hooksList,
+  hooksListGenerations,
   hooksPolicyDiff,
-  hooksProgress,
-  hooksTry,
+  hooksRunManually,
 } from '../hooks/views.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../http/shared-files.ts';
 import { WORKLOAD_ENDPOINTS } from '../identity/workload.ts';
 import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '../kms/authorities.ts';
-import { kmsBundle, kmsRelease } from '../kms/bundles.ts';
-import { kmsFields } from '../kms/fields.ts';
+import { kmsBundleSecrets, kmsReleaseBundleKeys } from '../kms/bundles.ts';
+import { kmsChangeSecretFields } from '../kms/fields.ts';
 import * as keys from '../kms/keys.ts';
 import * as kms from '../kms/kms.ts';
-import { kmsSignIn, kmsTradeToken } from '../kms/sign-in.ts';
+import { kmsSignIn, kmsTradeTokenForSignIn } from '../kms/sign-in.ts';
 import {
-  KMS_BARRIER_SUBJECT,
+  KMS_READ_BARRIER_SUBJECT,
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
   KMS_STREAMS,
-  KMS_USED_PREFIX,
+  KMS_USED_GRANTS_PREFIX,
 } from '../kms/state.ts';
-import { hooksAccepted, hooksMinionPolicies } from '../pillars/accepted.ts';
-import { estateGenerate, estateListAffected, estateRegisterMinion, estateTotals } from '../pillars/estate.ts';
-import { mergerCompile, mergerExplain, mergerRefresh } from '../pillars/merger.ts';
+import { hooksGetAcceptedPillar, hooksGetMinionPolicyStatus } from '../pillars/accepted.ts';
+import {
+  estateGenerateMinionValues,
+  estateListAffectedMinions,
+  estateRegisterMinion,
+  estateTotals,
+} from '../pillars/estate.ts';
+import { mergerCompile, mergerExplain, mergerRequestMinionRefresh } from '../pillars/merger.ts';
 import { TASK_STATES_STREAM, TASK_STATES_SUBJECTS } from '../pillars/task-states.ts';
-import { tlsPlan, tlsStatus } from '../tls.ts';
+import { tlsPreviewRotation, tlsStatus } from '../tls.ts';
 import {
   auditCopyConsumer,
   listProvisionerPermissions,
@@ -73,23 +78,23 @@ import { BUS_USERS, type BusUser, type Endpoint } from './endpoints.ts';
 /** All endpoints. Permissions, documentation and tests are generated from this list. */
 export const ENDPOINTS: readonly Endpoint[] = [
   kms.kmsSeal,
-  kmsFields,
-  kms.kmsOpenForApi,
-  kms.kmsVerifyForApi,
-  kms.kmsReseal,
-  kms.kmsCheck,
-  kms.kmsTypes,
+  kmsChangeSecretFields,
+  kms.kmsRevealSecret,
+  kms.kmsVerifySuppliedCiphertext,
+  kms.kmsResealMovedSecrets,
+  kms.kmsCheckDecryptable,
+  kms.kmsGetSecretValueTypes,
   kms.kmsRewrap,
-  kms.kmsOpenForMerger,
-  kmsBundle,
-  kmsRelease,
+  kms.kmsDecryptForMerger,
+  kmsBundleSecrets,
+  kmsReleaseBundleKeys,
   kms.kmsMac,
-  kms.kmsPutReader,
-  kms.kmsDeleteReader,
-  kms.kmsHasBootstrap,
+  kms.kmsRegisterGrantKey,
+  kms.kmsDeleteGrantKey,
+  kms.kmsHasBootstrapToken,
   kmsSignIn,
-  kmsTradeToken,
-  kms.kmsIssueMaster,
+  kmsTradeTokenForSignIn,
+  kms.kmsIssueMasterToken,
   kms.kmsRevokeIdentity,
   keys.kmsListKeys,
   keys.kmsRotateKey,
@@ -103,29 +108,29 @@ export const ENDPOINTS: readonly Endpoint[] = [
   ...WORKLOAD_ENDPOINTS,
   mergerExplain,
   estateRegisterMinion,
-  estateGenerate,
-  hooksRun,
-  hooksGenerate,
-  hooksProgress,
-  hooksRetry,
+  estateGenerateMinionValues,
+  hooksRunVetoEvent,
+  hooksRequestGeneration,
+  hooksGenerationProgress,
+  hooksRetryServiceEvent,
   hooksList,
-  hooksTry,
+  hooksRunManually,
   hooksHistory,
-  hooksGenerations,
-  hooksGeneration,
+  hooksListGenerations,
+  hooksGetGeneration,
   hooksPolicyDiff,
-  hooksAccepted,
-  hooksMinionPolicies,
+  hooksGetAcceptedPillar,
+  hooksGetMinionPolicyStatus,
   mergerCompile,
-  mergerRefresh,
-  estateListAffected,
+  mergerRequestMinionRefresh,
+  estateListAffectedMinions,
   estateTotals,
-  estateRecordOutcomes,
-  estateRecordVerdicts,
+  estateRecordRequestOutcomes,
+  estateRecordGenerationVerdicts,
   auditSearch,
-  auditSearchCopy,
+  auditSearchLogCopy,
   tlsStatus,
-  tlsPlan,
+  tlsPreviewRotation,
 ];
 
 /**
@@ -219,9 +224,9 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
     directGetSubject(TASK_STATES_STREAM),
     ...KEY_EVENT_TYPES.map(eventSubject),
     KMS_SNAPSHOT_SUBJECT,
-    KMS_BARRIER_SUBJECT,
+    KMS_READ_BARRIER_SUBJECT,
     directGetSubject(KMS_STATE_STREAM),
-    `${KMS_USED_PREFIX}.*`,
+    `${KMS_USED_GRANTS_PREFIX}.*`,
   ],
   'audit-sink': [
     auditSubject('audit-sink'),

@@ -5,11 +5,11 @@ import { int } from '../bus/codec.ts';
 import { zCloudEventPublish, zEventPublish, zEventPublished } from '../http/services.ts';
 import { schemaRef, toJsonSchema } from '../json-schema.ts';
 import {
-  BINARY_MODE_HEADERS,
+  BINARY_MODE_HEADERS_SCHEMA,
   CLOUD_EVENT_MEDIA_TYPES,
-  DELIVERED_EVENT,
-  TRACE_HEADERS,
-  WEBHOOK,
+  DELIVERED_EVENT_SCHEMA,
+  TRACE_HEADER_SCHEMAS,
+  WEBHOOK_DELIVERY_DOCS,
 } from './external-schemas.ts';
 
 const zStoredReply = z.object({
@@ -46,7 +46,7 @@ const servers = {
 
 const onExchange = { servers: [{ $ref: '#/servers/exchange' }] };
 const perService = { ...onExchange, parameters: { service: { description: "The service's own name." } } };
-const headers = { type: 'object', properties: TRACE_HEADERS };
+const headers = { type: 'object', properties: TRACE_HEADER_SCHEMAS };
 const event = {
   contentType: CLOUD_EVENT_MEDIA_TYPES.structured,
   description:
@@ -67,7 +67,7 @@ const channels = {
         payload: schemaRef('CloudEvent'),
       },
       binary: {
-        headers: BINARY_MODE_HEADERS,
+        headers: BINARY_MODE_HEADERS_SCHEMA,
         payload: { description: "The event's data, of any media type." },
       },
     },
@@ -104,7 +104,7 @@ const channels = {
     address: null,
     description: "The URL in the subscription's `webhook`.",
     servers: [{ $ref: '#/servers/subscriber' }],
-    messages: { event: { ...event, headers: WEBHOOK.headers } },
+    messages: { event: { ...event, headers: WEBHOOK_DELIVERY_DOCS.headers } },
   },
 };
 
@@ -136,16 +136,16 @@ const operations = {
   webhook: {
     action: 'send',
     ...channelRef('webhook'),
-    summary: WEBHOOK.summary,
-    description: WEBHOOK.description,
+    summary: WEBHOOK_DELIVERY_DOCS.summary,
+    description: WEBHOOK_DELIVERY_DOCS.description,
     bindings: { http: { method: 'POST' } },
   },
 };
 
 const schemas = {
-  Event: DELIVERED_EVENT,
+  Event: DELIVERED_EVENT_SCHEMA,
   EventPublish: toJsonSchema(zEventPublish),
   CloudEvent: toJsonSchema(zCloudEventPublish),
 };
 
-export const EXCHANGE_API = { servers, channels, operations, schemas };
+export const EXCHANGE_ASYNCAPI_SECTIONS = { servers, channels, operations, schemas };

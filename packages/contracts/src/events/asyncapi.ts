@@ -9,8 +9,8 @@ import {
 } from '../audit/audit.ts';
 import { ENDPOINTS } from '../bus/permissions.ts';
 import { toJsonSchema } from '../json-schema.ts';
-import { EXCHANGE_API } from './asyncapi-exchange.ts';
-import { type AnyEventType, EVENT_DATA } from './data.ts';
+import { EXCHANGE_ASYNCAPI_SECTIONS } from './asyncapi-exchange.ts';
+import { type AnyEventType, EVENT_DATA_SCHEMAS } from './data.ts';
 import { zDeadLetter } from './dead-letters.ts';
 import { eventSubject, zCloudEvent } from './events.ts';
 import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './service-events.ts';
@@ -35,8 +35,8 @@ const BUS = {
 
 /** Builds the AsyncAPI 3.0 document: first the exchange and webhooks, and then the internal bus. */
 export function buildAsyncApi(): Json {
-  const channels: Json = { ...EXCHANGE_API.channels };
-  const operations: Json = { ...EXCHANGE_API.operations };
+  const channels: Json = { ...EXCHANGE_ASYNCAPI_SECTIONS.channels };
+  const operations: Json = { ...EXCHANGE_ASYNCAPI_SECTIONS.operations };
   for (const endpoint of ENDPOINTS) {
     channels[endpoint.name] = buildChannel(endpoint.subject, {
       request: buildMessage(endpoint.request),
@@ -50,7 +50,7 @@ export function buildAsyncApi(): Json {
       reply: { messages: [{ $ref: `#/channels/${endpoint.name}/messages/answer` }] },
     };
   }
-  for (const [type, data] of Object.entries(EVENT_DATA)) {
+  for (const [type, data] of Object.entries(EVENT_DATA_SCHEMAS)) {
     const name = `event-${type}`;
     channels[name] = buildChannel(eventSubject(type as AnyEventType), {
       event: buildMessage(zCloudEvent.extend({ data })),
@@ -74,10 +74,10 @@ export function buildAsyncApi(): Json {
     asyncapi: '3.0.0',
     info: INFO,
     defaultContentType: 'application/json',
-    servers: { ...EXCHANGE_API.servers, bus: BUS },
+    servers: { ...EXCHANGE_ASYNCAPI_SECTIONS.servers, bus: BUS },
     channels,
     operations,
-    components: { schemas: EXCHANGE_API.schemas },
+    components: { schemas: EXCHANGE_ASYNCAPI_SECTIONS.schemas },
   };
 }
 

@@ -73,7 +73,7 @@ const zProposal = z.object({
  * The events that pillar-api publishes. Each type consists of a kind of record and what happened to it, and forms the
  * last part of the NATS subject.
  */
-export const ESTATE_EVENTS = {
+export const ESTATE_EVENT_SCHEMAS = {
   'pillar.created': zPillar,
   'pillar.updated': zPillar,
   'pillar.deleted': zPillar,
@@ -119,7 +119,10 @@ export const ESTATE_EVENTS = {
 const zGeneration = z.object({ id: z.string(), updated_count: int(), failed_count: int() });
 
 /** The events that hook-runner publishes when a generation ends. */
-export const GENERATION_EVENTS = { 'generation.finished': zGeneration, 'generation.failed': zGeneration };
+export const GENERATION_EVENT_SCHEMAS = {
+  'generation.finished': zGeneration,
+  'generation.failed': zGeneration,
+};
 
 const zKeyVersion = z.object({
   key: z.string(),
@@ -131,7 +134,7 @@ const zKeyVersion = z.object({
 const zMinVersion = z.object({ key: z.string(), min_version: int(), before: int() });
 
 /** The events that crypto-kms publishes about its keyring. */
-export const KEY_EVENTS = {
+export const KEY_EVENT_SCHEMAS = {
   /** A new version was created, manually or on schedule. It becomes active later. */
   'key.rotated': zKeyVersion,
   'key.activated': zKeyVersion,
@@ -149,7 +152,7 @@ export const KEY_EVENTS = {
 const zTlsNote = z.object({ reason: z.string(), message: z.string() });
 
 /** The events that tls-rotator publishes. */
-export const TLS_EVENTS = {
+export const TLS_EVENT_SCHEMAS = {
   'tls.secrets_synced': zTlsNote,
   'tls.node_rotated': zTlsNote,
   'tls.rollout_stopped': zTlsNote,
@@ -162,15 +165,15 @@ export const TLS_EVENTS = {
  * The schema of each event's `data`, by type. Readers should pick only the fields they use, to avoid depending on
  * others.
  */
-export const EVENT_DATA = {
-  ...ESTATE_EVENTS,
-  ...TLS_EVENTS,
-  ...KEY_EVENTS,
-  ...GENERATION_EVENTS,
+export const EVENT_DATA_SCHEMAS = {
+  ...ESTATE_EVENT_SCHEMAS,
+  ...TLS_EVENT_SCHEMAS,
+  ...KEY_EVENT_SCHEMAS,
+  ...GENERATION_EVENT_SCHEMAS,
   'audit.alert': z.object({ alert: z.string(), backend: z.string(), details: zValue }),
 };
 
-export type AnyEventType = keyof typeof EVENT_DATA;
+export type AnyEventType = keyof typeof EVENT_DATA_SCHEMAS;
 
 /** An event's `data` as it is published, with integers as bigints. */
-export type EventData<Type extends AnyEventType> = z.input<(typeof EVENT_DATA)[Type]>;
+export type EventData<Type extends AnyEventType> = z.input<(typeof EVENT_DATA_SCHEMAS)[Type]>;

@@ -4,28 +4,28 @@ import { zValue } from '../bus/codec.ts';
 import { buildSubject } from '../bus/endpoints.ts';
 import {
   type AnyEventType,
-  ESTATE_EVENTS,
+  ESTATE_EVENT_SCHEMAS,
   type EventData,
-  GENERATION_EVENTS,
-  KEY_EVENTS,
-  TLS_EVENTS,
+  GENERATION_EVENT_SCHEMAS,
+  KEY_EVENT_SCHEMAS,
+  TLS_EVENT_SCHEMAS,
 } from './data.ts';
 
 export const EVENTS_STREAM = 'EVENTS';
 export const EVENTS_SUBJECTS = buildSubject('events', '>');
 
-export type EstateEventType = keyof typeof ESTATE_EVENTS;
-type GenerationEventType = keyof typeof GENERATION_EVENTS;
-export type KeyEventType = keyof typeof KEY_EVENTS;
-export type TlsEventType = keyof typeof TLS_EVENTS;
+export type EstateEventType = keyof typeof ESTATE_EVENT_SCHEMAS;
+type GenerationEventType = keyof typeof GENERATION_EVENT_SCHEMAS;
+export type KeyEventType = keyof typeof KEY_EVENT_SCHEMAS;
+export type TlsEventType = keyof typeof TLS_EVENT_SCHEMAS;
 
-export const ESTATE_EVENT_TYPES = Object.keys(ESTATE_EVENTS) as readonly EstateEventType[];
-export const GENERATION_EVENT_TYPES = Object.keys(GENERATION_EVENTS) as readonly GenerationEventType[];
-export const KEY_EVENT_TYPES = Object.keys(KEY_EVENTS) as readonly KeyEventType[];
-export const TLS_EVENT_TYPES = Object.keys(TLS_EVENTS) as readonly TlsEventType[];
+export const ESTATE_EVENT_TYPES = Object.keys(ESTATE_EVENT_SCHEMAS) as readonly EstateEventType[];
+export const GENERATION_EVENT_TYPES = Object.keys(GENERATION_EVENT_SCHEMAS) as readonly GenerationEventType[];
+export const KEY_EVENT_TYPES = Object.keys(KEY_EVENT_SCHEMAS) as readonly KeyEventType[];
+export const TLS_EVENT_TYPES = Object.keys(TLS_EVENT_SCHEMAS) as readonly TlsEventType[];
 
 /** The CloudEvents `source` of key events. */
-export const KEYS_SOURCE = 'urn:colonnade:keys';
+export const KEY_EVENT_SOURCE = 'urn:colonnade:keys';
 
 /** `colonnade.events.v1.pillar.created` */
 export function eventSubject(type: AnyEventType): string {
@@ -53,7 +53,7 @@ export const zCloudEvent = z.strictObject({
 export type CloudEvent = z.infer<typeof zCloudEvent>;
 
 /** CloudEvents `source` of everything the estate publishes. */
-export const ESTATE_SOURCE = 'urn:colonnade:estate';
+export const ESTATE_EVENT_SOURCE = 'urn:colonnade:estate';
 
 /**
  * Returns the subject that an event of this type belongs on. NATS permissions only restrict subjects, so readers must
@@ -104,5 +104,5 @@ export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
 }
 
 export function isEstateEventType(text: string): text is EstateEventType {
-  return Object.hasOwn(ESTATE_EVENTS, text);
+  return Object.hasOwn(ESTATE_EVENT_SCHEMAS, text);
 }

@@ -9,7 +9,7 @@ export const CLOUD_EVENT_MEDIA_TYPES = {
 const stringSchema = (description: string) => ({ type: 'string', description });
 
 /** Events are passed on byte for byte, so no zod schema validates them on the way out. */
-export const DELIVERED_EVENT = {
+export const DELIVERED_EVENT_SCHEMA = {
   type: 'object',
   description:
     'A CloudEvent as a subscriber receives it. Other fields are extensions, such as `traceparent`.',
@@ -32,12 +32,12 @@ export const DELIVERED_EVENT = {
   additionalProperties: true,
 };
 
-export const TRACE_HEADERS = {
+export const TRACE_HEADER_SCHEMAS = {
   traceparent: stringSchema('The W3C trace that the event belongs to.'),
   tracestate: stringSchema('The vendor data that goes with `traceparent`.'),
 };
 
-export const BINARY_MODE_HEADERS = {
+export const BINARY_MODE_HEADERS_SCHEMA = {
   type: 'object',
   properties: {
     'ce-specversion': stringSchema(
@@ -48,12 +48,12 @@ export const BINARY_MODE_HEADERS = {
     'ce-type': stringSchema("The event's `type`. Required in binary mode."),
     'ce-subject': stringSchema("The event's `subject` in binary mode."),
     'ce-time': stringSchema("The event's `time` in binary mode."),
-    ...TRACE_HEADERS,
+    ...TRACE_HEADER_SCHEMAS,
   },
   required: ['ce-specversion', 'ce-id', 'ce-source', 'ce-type'],
 };
 
-export const WEBHOOK = {
+export const WEBHOOK_DELIVERY_DOCS = {
   summary: "Colonnade posts each event to the subscription's webhook",
   description:
     'Verify the request with a Standard Webhooks library and the secret from `colonnade subscription secret`. ' +
@@ -65,7 +65,7 @@ export const WEBHOOK = {
       'webhook-id': stringSchema('The same for every attempt to deliver one event.'),
       'webhook-timestamp': stringSchema('The time of this attempt, in seconds since 1970.'),
       'webhook-signature': stringSchema('`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64.'),
-      ...TRACE_HEADERS,
+      ...TRACE_HEADER_SCHEMAS,
     },
     required: ['webhook-id', 'webhook-timestamp', 'webhook-signature'],
   },

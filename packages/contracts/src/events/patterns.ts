@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { AUDIT_ALERT } from '../audit/audit.ts';
+import { AUDIT_ALERT_EVENT_TYPE } from '../audit/audit.ts';
 import { matchesEvent } from './event-names.ts';
 import { ESTATE_EVENT_TYPES, GENERATION_EVENT_TYPES, KEY_EVENT_TYPES, TLS_EVENT_TYPES } from './events.ts';
 
@@ -8,7 +8,7 @@ const BUILT_IN_TYPES = [
   ...GENERATION_EVENT_TYPES,
   ...KEY_EVENT_TYPES,
   ...TLS_EVENT_TYPES,
-  AUDIT_ALERT,
+  AUDIT_ALERT_EVENT_TYPE,
 ];
 const BUILT_IN_PATTERNS = [...new Set(BUILT_IN_TYPES.map((type) => `${type.split('.')[0]}.*`))].join(', ');
 

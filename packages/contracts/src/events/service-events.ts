@@ -87,7 +87,7 @@ export function buildServiceEvent(
  * A stored event always has `data` and `datacontenttype`, because hook-runner's schema requires them. This attribute
  * lists the ones that the sender did not set, separated by spaces.
  */
-export const UNSET_ATTRIBUTE = 'colonnadeunset';
+export const UNSET_FIELDS_ATTRIBUTE = 'colonnadeunset';
 
 /**
  * Converts a stored event into a valid CloudEvent for readers, with no empty subject and only one kind of data.
@@ -97,7 +97,7 @@ export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
   try {
     const stored = parseMessage(payload) as ValueObject;
     if (typeof stored.id !== 'string') return undefined;
-    const unset = [UNSET_ATTRIBUTE, ...String(stored[UNSET_ATTRIBUTE] ?? '').split(' ')];
+    const unset = [UNSET_FIELDS_ATTRIBUTE, ...String(stored[UNSET_FIELDS_ATTRIBUTE] ?? '').split(' ')];
     if (!stored.subject) unset.push('subject');
     if ('data_base64' in stored) unset.push('data');
     const members = splitJsonMembers(new TextDecoder().decode(payload));

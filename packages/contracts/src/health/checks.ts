@@ -12,7 +12,7 @@ export const EVIDENCE_SOURCES = {
 } as const;
 export type EvidenceSource = keyof typeof EVIDENCE_SOURCES;
 
-export type HealthCheck = {
+export type HealthCheckDefinition = {
   kind: HealthProblem['kind'];
   /** While any of this is missing, `health` says that the check's result is unknown. */
   needs: readonly EvidenceSource[];
@@ -458,7 +458,7 @@ export const HEALTH_CHECKS = {
     alert: 'MasterTokenExpires',
     summary: 'The token @ expires within 14 days.',
   },
-} as const satisfies Record<string, HealthCheck>;
+} as const satisfies Record<string, HealthCheckDefinition>;
 
 export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 
@@ -466,7 +466,7 @@ export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 export const RESTART_NATS_ADVICE =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
 
-export const REPLACE_CA_PAGE = 'docs/operate/routine.md#replace-the-ca';
+export const REPLACE_CA_DOCS_LINK = 'docs/operate/routine.md#replace-the-ca';
 
 /** Returns advice on enlarging a stream, for each kind of installation. */
 export function getStreamCapacityAdvice(stream: 'events' | 'service_events' | 'audit'): string {

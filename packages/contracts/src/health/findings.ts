@@ -4,7 +4,7 @@ import {
   EVIDENCE_SOURCES,
   type EvidenceSource,
   HEALTH_CHECKS,
-  type HealthCheck,
+  type HealthCheckDefinition,
   type HealthCheckName,
 } from './checks.ts';
 import type { PartName } from './parts.ts';
@@ -33,7 +33,7 @@ export type HealthFinding<Name = HealthCheckName> = {
   repeats?: HealthCheckName;
 };
 
-export const describeUsage = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
+export const formatPercentFull = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
 
 /** Builds the finding for a component that did not respond. */
 export function buildUnresponsiveFinding(
@@ -49,7 +49,7 @@ export function buildUnresponsiveFinding(
  * Builds the finding for something that could not be read, when no other problem says so.
  * @param about completes "health cannot read"
  */
-export function buildUnknownFinding(
+export function buildMissingEvidenceFinding(
   about: string,
   detail: string,
   missingEvidence: readonly EvidenceSource[] = [],
@@ -64,7 +64,7 @@ export function demoteToWarning({ problem, ...finding }: HealthFinding): HealthF
 }
 
 /** Adds a finding for each piece of missing evidence that no problem accounts for yet. */
-export function addUnknownFindings(
+export function addMissingEvidenceFindings(
   findings: HealthFinding<string>[],
   missing: readonly EvidenceSource[],
 ): HealthFinding<string>[] {
@@ -73,19 +73,19 @@ export function addUnknownFindings(
   const unexplained = missing.filter((source) => !explained.has(source));
   return [
     ...findings,
-    ...unexplained.map((source) => buildUnknownFinding(EVIDENCE_SOURCES[source], advice, [source])),
+    ...unexplained.map((source) => buildMissingEvidenceFinding(EVIDENCE_SOURCES[source], advice, [source])),
   ];
 }
 
 /** A check that only warns is not in the table. */
-export const getCheckKind = (check: string): HealthCheck['kind'] =>
+export const getCheckKind = (check: string): HealthCheckDefinition['kind'] =>
   HEALTH_CHECKS[check as HealthCheckName]?.kind ?? 'service';
 
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
 export function listHealthProblems(findings: readonly HealthFinding<string>[]): HealthProblem[] {
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
-    const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
+    const unknown = Object.entries<HealthCheckDefinition>(HEALTH_CHECKS)
       .filter(([, { needs }]) => needs.some((source) => lacks.includes(source)))
       .map(([name]) => name);
     return [{ kind: getCheckKind(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
@@ -103,7 +103,7 @@ export function describeHealthProblem({
 }
 
 /** When a certificate's renewal counts as overdue, and when its expiry becomes urgent, in epoch milliseconds. */
-export type ExpiryStages = { warnAtMs: number; urgentAtMs: number };
+export type ExpiryAlertTimes = { warnAtMs: number; urgentAtMs: number };
 
 /**
  * Returns the time at which a certificate has `leftMs` or `leftShare` of its lifetime left, whichever is less. Issuers

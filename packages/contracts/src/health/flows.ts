@@ -14,12 +14,12 @@ export type FlowDefinition = {
   /** More advice for particular causes, each with a pattern for the last error. */
   remedies?: readonly (readonly [cause: RegExp, advice: string])[];
   /** The urgency of a problem under each rule. Anything not listed is `soon`. */
-  urgent?: readonly FlowRule[];
+  urgent?: readonly FlowProblemKind[];
   /** How long an item may wait, if that differs from the limit of the `waiting` check. */
   waitMs?: number;
 };
 
-export type FlowRule = 'failing' | 'waiting' | 'dropping';
+export type FlowProblemKind = 'failing' | 'waiting' | 'dropping';
 
 const HOUR_MS = 3_600_000;
 const SEE_LOG = 'The log has the details.';

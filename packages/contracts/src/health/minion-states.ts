@@ -27,20 +27,20 @@ const requestFields = {
 };
 
 /** How a minion's request ended. `generation` is set if the pillar came from one. */
-const zMinionOutcome = z.union([
+const zMinionRequestOutcome = z.union([
   z.object({ ...requestFields, clock: int(), generation: zText.optional() }),
   z.object({ ...requestFields, fault: z.enum(MINION_FAILURE_KINDS), code: zText, reason: zText }),
 ]);
-export type MinionOutcome = z.infer<typeof zMinionOutcome>;
+export type MinionRequestOutcome = z.infer<typeof zMinionRequestOutcome>;
 
 /** Reports the newest outcome of some minions, and when masters last got a pillar. Idempotent. */
-export const estateRecordOutcomes = defineEndpoint({
+export const estateRecordRequestOutcomes = defineEndpoint({
   subject: buildSubject('estate', 'note-outcomes'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
   wire: { writeRequest: encodePlainJson },
   request: z.object({
-    outcomes: z.array(zMinionOutcome).max(LIMITS.pageRows),
+    outcomes: z.array(zMinionRequestOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),
     /** A master's own report, which is sent by itself. Without one, the response is empty, as 0.5.0 requires. */
     status: zMasterStatus.optional(),
@@ -49,7 +49,7 @@ export const estateRecordOutcomes = defineEndpoint({
 });
 
 /** A generation's result for one minion. */
-const zMinionVerdict = z.object({
+const zMinionGenerationVerdict = z.object({
   ...minionFields,
   /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
   compiled: z.object({ digest: zText, clock: int() }).optional(),
@@ -57,16 +57,16 @@ const zMinionVerdict = z.object({
   accepted: zText.optional(),
   is_rejected: z.boolean(),
 });
-export type MinionVerdict = z.infer<typeof zMinionVerdict>;
+export type MinionGenerationVerdict = z.infer<typeof zMinionGenerationVerdict>;
 
 /** Reports some of a generation's minions, before the generation ends. Idempotent. */
-export const estateRecordVerdicts = defineEndpoint({
+export const estateRecordGenerationVerdicts = defineEndpoint({
   subject: buildSubject('estate', 'note-verdicts'),
   server: 'pillar-api',
   callers: ['hook-runner'],
   request: z.object({
     generation: zText,
-    verdicts: z.array(zMinionVerdict).max(LIMITS.pageRows),
+    verdicts: z.array(zMinionGenerationVerdict).max(LIMITS.pageRows),
     /**
      * Sent with the last part. `follows` is the previous generation, whose report this one builds on. It is absent if
      * there was none, or if this generation compiled every minion.

@@ -3,7 +3,7 @@ import { int } from '../bus/codec.ts';
 import { buildSubject } from '../bus/endpoints.ts';
 
 /** The recipient of a question. Each answer goes to the ID of the process that asked. */
-export const ALL_PEERS = 'all';
+export const ALL_PEERS_RECIPIENT = 'all';
 
 /** Each service may publish only under its own name, so none can vouch for a process of another. */
 export function peerSubject(service: string, recipient: string): string {

@@ -18,12 +18,12 @@ export const zClusterMember = z.object({
 export type ClusterMember = z.infer<typeof zClusterMember>;
 
 /** The last time that Redis refused a master's user. Anyone can cause `password`, but `permission` takes a login. */
-const zRedisRefusal = z.object({
+const zMasterRedisAuthRefusal = z.object({
   master: z.string(),
   kind: z.enum(['password', 'permission']),
   at_ms: int(),
 });
-export type RedisRefusal = z.infer<typeof zRedisRefusal>;
+export type MasterRedisAuthRefusal = z.infer<typeof zMasterRedisAuthRefusal>;
 
 /**
  * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
@@ -78,7 +78,7 @@ export const zVitals = z.object({
       authorities: z.array(z.object({ name: z.string(), expires_at_ms: int() })),
     })
     .optional(),
-  /** Sent only by the leading tls-rotator: the `ExpiryStages` of each IngressTLS. */
+  /** Sent only by the leading tls-rotator: the `ExpiryAlertTimes` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(
@@ -122,7 +122,7 @@ export const zVitals = z.object({
   /** Sent only by pillar-merger, since 0.4.0: why it cannot use the bridge's Redis. Brief faults are left out. */
   bridge_fault: z.string().optional(),
   /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
-  redis_refusals: z.array(zRedisRefusal).optional(),
+  redis_refusals: z.array(zMasterRedisAuthRefusal).optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */

@@ -38,7 +38,7 @@ export type HookRun = z.infer<typeof zHookRun>;
  * Runs an event's hooks and waits for them. A concurrent request with the same `run` shares the result. A later request
  * runs the hooks again, since the conditions they check may have changed. Errors: `unavailable` (there is no leader).
  */
-export const hooksRun = defineEndpoint({
+export const hooksRunVetoEvent = defineEndpoint({
   subject: buildSubject('hooks', 'run'),
   server: 'hook-runner',
   callers: ['pillar-api'],
@@ -58,7 +58,7 @@ export const hooksRun = defineEndpoint({
 });
 
 /** Asks for a generation of policies, either for the minions that may have changed or for all of them. */
-export const hooksGenerate = defineEndpoint({
+export const hooksRequestGeneration = defineEndpoint({
   subject: buildSubject('hooks', 'generate'),
   server: 'hook-runner',
   callers: ['pillar-api'],
@@ -70,7 +70,7 @@ export const hooksGenerate = defineEndpoint({
  * Reruns the failed hooks of a service's event, with the usual retries. Without `subject` and `event`, hook-runner uses
  * its own copy of the event, or fails with `not_found`.
  */
-export const hooksRetry = defineEndpoint({
+export const hooksRetryServiceEvent = defineEndpoint({
   subject: buildSubject('hooks', 'retry'),
   server: 'hook-runner',
   callers: ['pillar-api'],

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
-import { pageSchema, secretField, zTime, zTimeId } from '../http/common.ts';
+import { pageSchema, secretField, zTime, zTimestampId } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zHookResult } from './hooks.ts';
@@ -89,7 +89,7 @@ export const zManualRunResult = z.strictObject({
  * Runs an event's hooks manually. The event itself does not happen: no minion is deleted, and no generation starts.
  * Errors: bad_request (unknown event, missing or unexpected parameter), unavailable.
  */
-export const hooksTry = defineEndpoint({
+export const hooksRunManually = defineEndpoint({
   subject: buildSubject('hooks', 'try'),
   server: 'hook-runner',
   callers: ['pillar-api'],
@@ -149,7 +149,7 @@ export const hooksHistory = defineEndpoint({
 
 const generationFields = {
   /** The time at which the generation started. */
-  id: zTimeId,
+  id: zTimestampId,
   ended_at: zTime,
   status: z.enum(['finished', 'failed']),
   /** Treated as secret because it can include the output of the hook that stopped the generation. */
@@ -167,15 +167,15 @@ const zCauses = z.array(z.string());
 export const zGenerationProgress = z.strictObject({
   /** `minions` is 0 until the affected minions are known. */
   running: z
-    .strictObject({ id: zTimeId, step: z.string(), minions: int(), done: int(), causes: zCauses })
+    .strictObject({ id: zTimestampId, step: z.string(), minions: int(), done: int(), causes: zCauses })
     .nullable(),
   /** Whether changes are waiting for the next generation. */
   is_due: z.boolean(),
   /** The last generation that has ended. */
-  last: zTimeId.nullable(),
+  last: zTimestampId.nullable(),
 });
 
-export const hooksProgress = defineEndpoint({
+export const hooksGenerationProgress = defineEndpoint({
   subject: buildSubject('hooks', 'progress'),
   server: 'hook-runner',
   callers: ['pillar-api'],
@@ -202,7 +202,7 @@ export const zGenerationDetail = z.strictObject({
   names_left_out: int({ min: 0 }),
 });
 
-export const hooksGenerations = defineEndpoint({
+export const hooksListGenerations = defineEndpoint({
   subject: buildSubject('hooks', 'generations'),
   server: 'hook-runner',
   callers: ['pillar-api'],
@@ -212,13 +212,13 @@ export const hooksGenerations = defineEndpoint({
 });
 
 /** Errors: not_found. */
-export const hooksGeneration = defineEndpoint({
+export const hooksGetGeneration = defineEndpoint({
   subject: buildSubject('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
   request: z.strictObject({
-    id: zTimeId,
+    id: zTimestampId,
     explained: z.boolean().optional(),
     check_queue: z.boolean().optional(),
   }),
@@ -229,7 +229,7 @@ export const hooksGeneration = defineEndpoint({
 });
 
 /** A top-level key that differs between two compiled pillars. */
-export const zPolicyChange = z.strictObject({
+export const zCompiledPillarChange = z.strictObject({
   name: z.string(),
   kind: z.enum(['added', 'removed', 'changed']),
   is_secret: z.boolean(),
@@ -244,7 +244,7 @@ export const zPolicyDiff = z.strictObject({
   /** When the current and the previous policies took effect. `before_at` is null if there were none before. */
   at: zTime,
   before_at: zTime.nullable(),
-  changes: z.array(zPolicyChange),
+  changes: z.array(zCompiledPillarChange),
   /** Whether the values were omitted because they are too large in total. */
   values_left_out: z.boolean(),
 });

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { AUTHORITY_RULES, AUTHORITY_STATES, zAuthorityName } from '../kms/authorities.ts';
+import { CA_ALLOWED_NAME_FIELDS, CA_ROTATION_STATES, zAuthorityName } from '../kms/authorities.ts';
 import { pageSchema, zPageQuery, zTime } from './common.ts';
 import { defineOperation } from './operation.ts';
 
 const zAuthorityView = z.strictObject({
   name: z.string(),
-  ...AUTHORITY_RULES,
-  state: z.enum(AUTHORITY_STATES),
+  ...CA_ALLOWED_NAME_FIELDS,
+  state: z.enum(CA_ROTATION_STATES),
   /** When the current signing root expires. */
   expires_at: zTime,
   /** The trusted roots as PEM. */
@@ -20,8 +20,8 @@ export const AUTHORITY_OPERATIONS = [
     scope: 'estate',
     body: z.strictObject({
       name: zAuthorityName,
-      hosts: AUTHORITY_RULES.hosts.optional(),
-      names: AUTHORITY_RULES.names.optional(),
+      hosts: CA_ALLOWED_NAME_FIELDS.hosts.optional(),
+      names: CA_ALLOWED_NAME_FIELDS.names.optional(),
     }),
     answer: zAuthorityView,
     status: 201,

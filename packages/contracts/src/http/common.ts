@@ -6,7 +6,7 @@ import { documentedAs } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 
 /** Decides whether a field's value must never be shown or recorded. */
-export type SecretRule = {
+export type FieldRedactionRule = {
   /**
    * @param parent the object that contains the field, in its wire form
    * @param accepted false if the request was rejected, in which case the sender's intent is unknown
@@ -18,20 +18,23 @@ export type SecretRule = {
  * The fields of HTTP bodies that contain secrets. The schema decides, not the field's name, because a pillar called
  * `password` can be public and a secret can have any name.
  */
-export const secretFields = z.registry<SecretRule>();
+export const secretFieldRegistry = z.registry<FieldRedactionRule>();
 
 /** Marks a field as secret, always or by a rule. */
 export function secretField<S extends z.ZodType>(
   schema: S,
-  isSecret: SecretRule['isSecret'] = () => true,
+  isSecret: FieldRedactionRule['isSecret'] = () => true,
 ): S {
   const marked = schema.clone() as S;
-  secretFields.add(marked, { isSecret });
+  secretFieldRegistry.add(marked, { isSecret });
   return marked;
 }
 
 /** Treats the value in a rejected request as secret, since it may have been meant for an existing secret. */
-export function secretIfRefused(parent: Readonly<Record<string, unknown>>, accepted: boolean): boolean {
+export function secretIfRefusedOrMarked(
+  parent: Readonly<Record<string, unknown>>,
+  accepted: boolean,
+): boolean {
   return !accepted || secretIfMarked(parent);
 }
 
@@ -68,13 +71,13 @@ export const zProblemDocument = z.strictObject({
 export type ProblemDocument = z.infer<typeof zProblemDocument>;
 
 /** A `zTime` that serves as an ID. It has no `format`, because clients must send it back exactly as they got it. */
-export const zTimeId = z
+export const zTimestampId = z
   .string()
   .regex(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/u, 'must be an RFC 3339 time in UTC')
   .refine((text) => isTime(text), 'there is no such time');
 
 /** An RFC 3339 time in UTC with milliseconds. A date such as February 30 is rejected rather than rolled over. */
-export const zTime = zTimeId.meta({ format: 'date-time' });
+export const zTime = zTimestampId.meta({ format: 'date-time' });
 
 function isTime(text: string): boolean {
   const ms = Date.parse(text);

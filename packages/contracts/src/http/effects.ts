@@ -54,7 +54,7 @@ export const zEffects = z.strictObject({
 export type Effects = z.output<typeof zEffects>;
 
 /** Describes the minions of one effect by collections. It is empty if none fits. */
-const zCoverage = z.strictObject({
+const zEffectCollectionCoverage = z.strictObject({
   /** Whether the effect applies to every minion of the estate. */
   all: z.boolean().optional(),
   /** Up to three collections whose members all get the effect, with their sizes after the change. */
@@ -62,12 +62,12 @@ const zCoverage = z.strictObject({
   /** The number of minions that get the effect and are in none of these collections. */
   others: int().optional(),
 });
-export type Coverage = z.output<typeof zCoverage>;
+export type EffectCollectionCoverage = z.output<typeof zEffectCollectionCoverage>;
 
 /** New facts about a plan go here, because released clients reject unknown fields anywhere below the top level. */
 export const zPlanOutcome = z.strictObject({
   /** One entry for each row of `effects.changes`, in the same order. */
-  coverage: z.array(zCoverage),
+  coverage: z.array(zEffectCollectionCoverage),
   /** The number of pillar names that have more rows than `effects` lists. A proposal has `more_paths` instead. */
   effects_more: int().optional(),
   /** Up to 100 probable mistakes. `pillarenv` and `name` are empty unless it is about a pillar. Omitted if empty. */
@@ -110,7 +110,7 @@ export const zWriteOutcome = z.strictObject({
   changes: z.array(z.strictObject({ path: z.string(), before: zValue.optional(), after: zValue.optional() })),
   changes_more: int(),
   /** The minions whose pillar changes. Omitted for callers with scoped roles, and if counting takes too long. */
-  affected: zCoverage.extend({ count: int() }).optional(),
+  affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),
   warnings: z.array(z.string()),

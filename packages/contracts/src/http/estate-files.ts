@@ -40,7 +40,7 @@ export const zFilesHeader = z.strictObject({
 export type FilesHeader = z.output<typeof zFilesHeader>;
 
 /** A record from the estate's files. Unlike in an import, anything that a record omits is treated as nonexistent. */
-export const zFileRecord = z.discriminatedUnion(
+export const zEstateFileRecord = z.discriminatedUnion(
   'kind',
   [
     zFilesHeader,
@@ -72,9 +72,9 @@ export const zFileRecord = z.discriminatedUnion(
   ],
   'must be "head", "collection", "minion", "pillar" or "schema"',
 );
-export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHeader>;
+export type EstateFileRecord = Exclude<z.output<typeof zEstateFileRecord>, FilesHeader>;
 
-export const PLAN_PROBLEMS = [
+export const PLAN_PROBLEM_KINDS = [
   'invalid',
   'forbidden',
   'stale',
@@ -126,7 +126,7 @@ export const zPlan = z.strictObject({
   moves: z.array(zPlannedMove).optional(),
   /** The first 100 reasons why the files cannot be applied. `line` is the record's line in the request. */
   problems: z.array(
-    z.strictObject({ code: z.enum(PLAN_PROBLEMS), line: int().optional(), detail: z.string() }),
+    z.strictObject({ code: z.enum(PLAN_PROBLEM_KINDS), line: int().optional(), detail: z.string() }),
   ),
   problems_more: int(),
   notes: z.array(z.string()),
@@ -142,7 +142,7 @@ export const zPlan = z.strictObject({
 });
 export type Plan = z.output<typeof zPlan>;
 
-export const zDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
+export const zPlanDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
 const ACCESS_NOTE = 'for the whole estate, or a CI job that the repository trusts';
@@ -186,7 +186,7 @@ export const ESTATE_FILE_OPERATIONS = [
     scope: 'none',
     reviewable: true,
     audited: { resource: 'pillars', subresource: 'apply' },
-    query: z.strictObject({ confirm: zDigest.optional() }),
+    query: z.strictObject({ confirm: zPlanDigest.optional() }),
     accepts,
     answer: zPlan,
     fields: { confirm: 'The `digest` of a plan. The apply fails with 412 if the plan has changed.' },

@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
-import { zMinionGeneration } from '../pillars/accepted.ts';
+import { zMinionGenerationStatus } from '../pillars/accepted.ts';
 import { MERGE_STRATEGIES } from '../pillars/merge-options.ts';
 import {
   zExplainedKey,
   zExplanation,
-  zOrigin,
   zPillarenvRequest,
+  zPillarOrigin,
   zPreviewCollections,
 } from '../pillars/merger.ts';
 import { zExplainedPolicies } from '../pillars/policies.ts';
@@ -31,7 +31,7 @@ export const zExplainQuery = zExplainRequest.extend({
   at: z.union([zTickText, zTimeInput], 'must be a clock or an RFC 3339 time').optional(),
 });
 
-const zVersionedOrigin = zOrigin.extend({
+const zVersionedOrigin = zPillarOrigin.extend({
   /** Set with `at` or `layers`: the clock of the version that was in effect. */
   version: int().optional(),
   /** Set with `layers`: the author and time of that version, and its value unless it was omitted or purged. */
@@ -84,7 +84,7 @@ export const zExplainResponse = zExplanation.extend({
    * Set only for a master with `serve: generation`. `keys` always shows the current values, even if they are still
    * waiting for a generation.
    */
-  generation: z.union([zMinionGeneration, z.strictObject({ error: z.string() })]).optional(),
+  generation: z.union([zMinionGenerationStatus, z.strictObject({ error: z.string() })]).optional(),
   keys: z.array(
     zExplainedKey.extend({
       /** Set with `at`: whether the value was purged from the history. */
@@ -135,7 +135,7 @@ const zPreviewChange = z.strictObject({
 export type PreviewChange = z.infer<typeof zPreviewChange>;
 
 /** `POST /explain/preview`. The response is the same as for `GET /explain`. */
-export const zExplainPreview = z.strictObject({
+export const zExplainPreviewRequest = z.strictObject({
   ...zExplainRequest.shape,
   at: zPointInTime.optional(),
   changes: z
@@ -170,7 +170,7 @@ export const EXPLAIN_OPERATIONS = [
     scope: 'estate',
     audited: { verb: 'get', resource: 'minions', subresource: 'explain' },
     floor: false,
-    body: zExplainPreview,
+    body: zExplainPreviewRequest,
     answer: zExplainResponse,
     fields: {
       changes:

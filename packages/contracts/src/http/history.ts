@@ -27,7 +27,7 @@ export const zPointInTime = z.union(
 );
 const zPid = z.string().min(1, 'pid is empty').max(128, 'pid is too long');
 
-export const zVersionPath = z.strictObject({ pid: zPid, tick: zTickText });
+export const zVersionPathParams = z.strictObject({ pid: zPid, tick: zTickText });
 
 /** `GET /pillars/{pid}/diff`. `to` defaults to the newest version. */
 export const zDiffQuery = z.strictObject({ from: zTickText.optional(), to: zTickText.optional() });
@@ -120,7 +120,7 @@ export const zScopeRestore = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-export const SCOPE_CONFLICTS = ['moved', 'purged', 'trimmed', 'secrecy', 'sealed'] as const;
+export const SCOPE_RESTORE_CONFLICT_REASONS = ['moved', 'purged', 'trimmed', 'secrecy', 'sealed'] as const;
 
 export const zScopeRestored = z.strictObject({
   pillarenv: z.string(),
@@ -136,7 +136,9 @@ export const zScopeRestored = z.strictObject({
   delete: z.array(z.strictObject({ pid: z.string(), name: z.string(), now: int() })),
   unchanged: int(),
   /** Any conflict blocks the whole restore. Use `pids` to exclude the conflicting pillars. */
-  conflicts: z.array(z.strictObject({ pid: z.string(), name: z.string(), reason: z.enum(SCOPE_CONFLICTS) })),
+  conflicts: z.array(
+    z.strictObject({ pid: z.string(), name: z.string(), reason: z.enum(SCOPE_RESTORE_CONFLICT_REASONS) }),
+  ),
   /** In the first part of a dry run: the error that the same restore would be refused with. */
   refusal: z.string().optional(),
   warnings: zWarnings,
@@ -211,7 +213,7 @@ export const HISTORY_OPERATIONS = [
     summary: 'Shows one version of a pillar, even a deleted pillar',
     permission: 'estate:read',
     scope: 'target',
-    params: zVersionPath,
+    params: zVersionPathParams,
     answer: zPillarVersion,
     example: { params: { pid: '$key', tick: '$key_clock' } },
   }),

@@ -11,7 +11,7 @@ import {
   zPolicyDiff,
 } from '../hooks/views.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { zMinionPolicies } from '../pillars/accepted.ts';
+import { zMinionPolicyStatus } from '../pillars/accepted.ts';
 import { zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { defineOperation } from './operation.ts';
 
@@ -19,9 +19,9 @@ export const zGenerationCreate = z
   .strictObject({ all: z.boolean('must be true or false').optional() })
   .optional();
 
-export const zGenerationPath = z.strictObject({ id: zTime });
+export const zGenerationPathParams = z.strictObject({ id: zTime });
 
-export const zPoliciesPath = z.strictObject({ master: zMasterId, id: zMinionId });
+export const zMinionPoliciesPathParams = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const zHookRunsQuery = z.strictObject({
   event: zHookEventName.optional(),
@@ -29,7 +29,7 @@ export const zHookRunsQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-export const zHookPath = z.strictObject({ event: zHookEventName });
+export const zHookEventPathParams = z.strictObject({ event: zHookEventName });
 
 export const HOOK_OPERATIONS = [
   defineOperation('POST /generations', {
@@ -59,7 +59,7 @@ export const HOOK_OPERATIONS = [
     summary: 'Shows one generation, with the minions that it updated and those that failed',
     permission: 'estate:read',
     scope: 'estate',
-    params: zGenerationPath,
+    params: zGenerationPathParams,
     answer: zGenerationDetail,
     example: { params: { id: '$generation' } },
   }),
@@ -67,7 +67,7 @@ export const HOOK_OPERATIONS = [
     summary: "Compares a minion's last two compiled pillars",
     permission: 'estate:read',
     scope: 'estate',
-    params: zPoliciesPath,
+    params: zMinionPoliciesPathParams,
     answer: zPolicyDiff,
     example: { params: { master: 'salt-west', id: 'web-1.example' }, later: true },
   }),
@@ -76,8 +76,8 @@ export const HOOK_OPERATIONS = [
       "Shows a minion's generation, its pending changes, and the directives that are expected to report",
     permission: 'estate:read',
     scope: 'estate',
-    params: zPoliciesPath,
-    answer: zMinionPolicies,
+    params: zMinionPoliciesPathParams,
+    answer: zMinionPolicyStatus,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   defineOperation('GET /hooks', {
@@ -100,7 +100,7 @@ export const HOOK_OPERATIONS = [
     summary: "Runs an event's hooks manually",
     permission: 'hook:run',
     scope: 'estate',
-    params: zHookPath,
+    params: zHookEventPathParams,
     body: zManualRunRequest,
     answer: zManualRunResult,
     fields: { parameters: "The event's variables." },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { zTaskDelivery } from '../identity/workload.ts';
+import { zTaskTokenDelivery } from '../identity/workload.ts';
 import {
   zCollectionId,
   zMasterId,
@@ -22,7 +22,7 @@ import { defineOperation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
 import { zSchemaRequirements } from './schemas.ts';
 import { zServiceCreate } from './services.ts';
-import { taskTargets, zTaskState } from './tasks.ts';
+import { TASK_TARGET_FIELDS, zTaskState } from './tasks.ts';
 import { zTemplateUpdate } from './templates.ts';
 
 /** The media types for imports and exports: a stream of YAML documents, or newline-delimited JSON. */
@@ -33,7 +33,7 @@ export type BulkFormat = keyof typeof BULK_MEDIA_TYPES;
  * The first and last record of an export. They are optional in an import, but since version 2, a file that has the
  * opening record must also have the closing one.
  */
-export const zEstateRecord = z.strictObject({
+export const zExportBoundaryRecord = z.strictObject({
   kind: z.literal('estate'),
   version: int({ min: 1, max: 2 }),
   /** The clock at the time of the export, for information only. */
@@ -85,10 +85,10 @@ export const zTaskRecord = z.strictObject({
   id: zTaskId,
   tpl_id: zTemplateId,
   state: zTaskState,
-  ...taskTargets,
+  ...TASK_TARGET_FIELDS,
   expires_at: zTimeInput.nullable().optional(),
   ended_at: zTimeInput.nullable().optional(),
-  delivery: zTaskDelivery.optional(),
+  delivery: zTaskTokenDelivery.optional(),
 });
 
 /** A service and its event types. Its hosts must enroll again, since their credentials are not exported. */
@@ -117,7 +117,7 @@ export const zSchemaRecord = zSchemaRequirements.extend({
 export const zBulkRecord = z.discriminatedUnion(
   'kind',
   [
-    zEstateRecord,
+    zExportBoundaryRecord,
     zCollectionRecord,
     zMasterRecord,
     zMinionRecord,

@@ -68,7 +68,7 @@ export const zInventoryQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-export const zInventoryPath = z.strictObject({ master: zMasterId, id: zMinionId });
+export const zInventoryPathParams = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const INVENTORY_OPERATIONS = [
   defineOperation('POST /inventories', {
@@ -119,7 +119,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Shows one inventory',
     permission: 'estate:read',
     scope: 'target',
-    params: zInventoryPath,
+    params: zInventoryPathParams,
     answer: zInventoryView,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
@@ -127,7 +127,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Deletes an inventory. If the minion is pending, this rejects it',
     permission: 'minion:write',
     scope: 'target',
-    params: zInventoryPath,
+    params: zInventoryPathParams,
     ifMatch: '/masters/:master/minions/:id/inventory',
     example: {
       params: { master: 'salt-west', id: 'web-9.example' },

@@ -33,7 +33,7 @@ export const zKeyVersionBody = z.strictObject({
 });
 
 /** The progress of rewrapping stored values with a key's active version. */
-export const zRewrapView = z.strictObject({
+export const zRewrapProgress = z.strictObject({
   name: z.string(),
   state: z.enum(['idle', 'running']),
   /** The active version. */
@@ -77,7 +77,7 @@ export const KEY_OPERATIONS = [
     summary: 'Shows how many stored secrets use older versions of a key',
     permission: 'estate:read',
     scope: 'estate',
-    answer: zRewrapView,
+    answer: zRewrapProgress,
     example: { params: { name: 'pillars' } },
   }),
   defineOperation('POST /keys/:name/rewrap', {
@@ -85,7 +85,7 @@ export const KEY_OPERATIONS = [
       'Rewraps all stored secrets with the newest version of a key once it is active, in the background',
     permission: 'key:write',
     scope: 'estate',
-    answer: zRewrapView,
+    answer: zRewrapProgress,
     status: 202,
     example: { params: { name: 'pillars' } },
   }),

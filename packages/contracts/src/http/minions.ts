@@ -4,7 +4,7 @@ import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageSchema, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
-import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
+import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
 
 /** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
 export const zMinionPut = z.strictObject({
@@ -93,7 +93,7 @@ const zAllMinionsQuery = z.strictObject({
   ...zMinionQuery.shape,
 });
 
-export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
+export const zMinionPathParams = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const zMinionMove = z
   .strictObject({ master: zMasterId.optional(), id: zMinionId.optional() })
@@ -124,14 +124,14 @@ export const MINION_OPERATIONS = [
     permission: 'minion:write',
     scope: 'target',
     reviewable: true,
-    params: zMinionPath,
+    params: zMinionPathParams,
     body: zMinionPut,
     answer: zMinionView.extend({ warnings: zWarnings }),
     status: 201,
     otherStatus: 200,
     fields: { collections: "The minion's collections, in merge order. Later ones win." },
     ifMatch: '/masters/:master/minions/:id',
-    conditions: UPSERT_CONDITIONS,
+    conditions: UPSERT_PRECONDITION_HEADER_DOCS,
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },
       ifNoneMatch: true,
@@ -174,7 +174,7 @@ export const MINION_OPERATIONS = [
     summary: "Lists a minion's membership history, oldest first, even if the minion was deleted",
     permission: 'estate:read',
     scope: 'estate',
-    params: zMinionPath,
+    params: zMinionPathParams,
     query: zPageQuery,
     answer: pageSchema(zMinionVersion),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
@@ -195,7 +195,7 @@ export const MINION_OPERATIONS = [
     permission: 'minion:write',
     scope: 'target',
     reviewable: true,
-    params: zMinionPath,
+    params: zMinionPathParams,
     body: zMinionMove,
     answer: zMinionView,
     fields: {

@@ -17,7 +17,7 @@ export type PathParams<Path extends string> = Path extends `${string}:${infer Pa
  * `estate`: there is no single target, so the permission must cover the whole estate.
  * `none`: the operation shows nothing from the estate.
  */
-export type OperationScope = 'target' | 'estate' | 'none';
+export type OperationPermissionScope = 'target' | 'estate' | 'none';
 
 /**
  * A working request. A test runs all examples in the order of OPERATIONS, so each can use what earlier ones created.
@@ -50,7 +50,7 @@ type OperationSpec<P, Q, B, A> = {
   summary: string;
   /** `anonymous` operations need no token. */
   permission: Permission | 'anonymous';
-  scope: OperationScope;
+  scope: OperationPermissionScope;
   /**
    * Whether the operation is recorded regardless of the audit policy, and waits for its record to be stored before
    * responding. Defaults to true for every method except GET. Set it to true for a GET that shows credentials, and to
@@ -119,7 +119,7 @@ export type Operation<
 type DefaultedKey = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
 
 /** The `conditions` for a PUT that either creates or updates a record. */
-export const UPSERT_CONDITIONS = {
+export const UPSERT_PRECONDITION_HEADER_DOCS = {
   'If-Match': "The record's ETag. Required to change an existing record.",
   'If-None-Match': '`*`. Required to create the record.',
 };

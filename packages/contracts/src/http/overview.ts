@@ -4,9 +4,9 @@ import { zBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
 import { zHealthPart } from '../health/parts.ts';
 import { zClusterMember } from '../health/vitals.ts';
-import { zIssuerState } from '../identity/issuer-state.ts';
+import { zIssuerCheckResult } from '../identity/issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { zTlsReport } from '../tls.ts';
+import { zIngressTlsReport } from '../tls.ts';
 import { pageSchema, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
@@ -66,7 +66,7 @@ const zHealthReport = z.strictObject({
   /** The state and traffic of each service, server and audit backend. Absent before 0.5.0. */
   parts: z.array(zHealthPart).optional(),
   /** The status of each IngressTLS. Absent unless tls-rotator answers, and before 0.5.0. */
-  rotations: z.array(zTlsReport).optional(),
+  rotations: z.array(zIngressTlsReport).optional(),
   /** One entry for each process. */
   services: z.array(
     z.strictObject({
@@ -88,7 +88,7 @@ const zHealthReport = z.strictObject({
   /** The servers of MongoDB, and those of a Redis that has Sentinels. Absent before 0.5.0. */
   members: z.array(z.strictObject(zClusterMember.shape)).optional(),
   /** The result of each process's last check of each sign-in issuer. Absent before 0.4.0. */
-  issuers: z.array(zIssuerState).optional(),
+  issuers: z.array(zIssuerCheckResult).optional(),
   /** The bridge keys that masters have used in the last day, or since the mergers started. Absent before 0.4.0. */
   bridge_keys: z.array(zBridgeKeyUse).optional(),
   streams: z.array(z.strictObject({ name: z.string(), messages: zCount, bytes: zCount, max_bytes: zCount })),

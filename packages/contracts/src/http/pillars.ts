@@ -11,7 +11,7 @@ import {
   zTgtType,
   zUserSub,
 } from '../names.ts';
-import { pageSchema, secretField, secretIfMarked, secretIfRefused, zTime } from './common.ts';
+import { pageSchema, secretField, secretIfMarked, secretIfRefusedOrMarked, zTime } from './common.ts';
 import { zForceQuery } from './effects.ts';
 import { defineOperation } from './operation.ts';
 
@@ -22,7 +22,7 @@ import { defineOperation } from './operation.ts';
 export const zPillarCreate = z.strictObject({
   tgt_type: z.enum(TGT_TYPES, 'must be "root", "collection", "minion", "task" or "task_tpl"'),
   name: zPillarName,
-  value: secretField(zValue, secretIfRefused).optional(),
+  value: secretField(zValue, secretIfRefusedOrMarked).optional(),
   /** An alternative to `value`. It can contain new secrets in plaintext. */
   outline: secretField(zValue).optional(),
   hidden: z.boolean('must be true or false').optional(),
@@ -40,7 +40,7 @@ export const zPillarCreate = z.strictObject({
 });
 export type PillarCreate = z.infer<typeof zPillarCreate>;
 
-export const zPillarUpdate = z.strictObject({ value: secretField(zValue, secretIfRefused) });
+export const zPillarUpdate = z.strictObject({ value: secretField(zValue, secretIfRefusedOrMarked) });
 
 const zOutlineUpdate = z.strictObject({
   outline: secretField(zValue),
@@ -195,7 +195,7 @@ export const PILLAR_OPERATIONS = [
   }),
 ] as const;
 
-export const zPillarReveal = z.strictObject({
+export const zRevealedSecret = z.strictObject({
   pid: z.string(),
   name: z.string(),
   value: secretField(zValue),
@@ -212,7 +212,7 @@ export const REVEAL_OPERATIONS = [
     scope: 'target',
     idempotency: 'refused',
     query: zFieldQuery.extend({ proposal: z.string().min(1, 'is empty').max(64).optional() }),
-    answer: zPillarReveal,
+    answer: zRevealedSecret,
     fields: {
       proposal: "Show the secret that this open proposal would write. `clock` is then the proposal's.",
       field:

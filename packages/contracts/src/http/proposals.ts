@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { pageSchema, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
-import { zChangeRow, zDigest, zPlannedMove } from './estate-files.ts';
+import { zChangeRow, zPlanDigest, zPlannedMove } from './estate-files.ts';
 import { defineOperation } from './operation.ts';
 
 /** `overridden` records an emergency write. */
@@ -10,11 +10,11 @@ export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as co
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
 /** A plan has `moves` instead of the extra field, because the CLI of 0.3.0 rejects unknown fields in a plan's rows. */
-const zProposalRow = zChangeRow.extend({
+const zProposalChangeRow = zChangeRow.extend({
   /** For a move or a rename: the pillar's previous scope and name. */
   moved_from: zPlannedMove.shape.moved_from.optional(),
 });
-export type ProposalRow = z.output<typeof zProposalRow>;
+export type ProposalChangeRow = z.output<typeof zProposalChangeRow>;
 
 /** A write that requires approval, or once did. Only `written` includes values. */
 export const zProposalView = z.strictObject({
@@ -43,7 +43,9 @@ export const zProposalView = z.strictObject({
   /** For an emergency write: the protections under which it has not been acknowledged yet. */
   unacknowledged: z.array(z.string()).optional(),
   /** The first 100 records that the proposal changes. */
-  changes: z.array(zProposalRow.pick({ op: true, kind: true, scope: true, path: true, moved_from: true })),
+  changes: z.array(
+    zProposalChangeRow.pick({ op: true, kind: true, scope: true, path: true, moved_from: true }),
+  ),
   changes_more: int(),
   /** An approval counts only while its digest matches the current plan. */
   approvals: z.array(
@@ -76,7 +78,7 @@ export const zProposalView = z.strictObject({
    */
   written: z
     .strictObject({
-      changes: z.array(zProposalRow),
+      changes: z.array(zProposalChangeRow),
       changes_more: int(),
       skipped: z.array(z.string()),
       ...zPlanOutcome.pick({ secrets: true, secrets_more: true }).shape,
@@ -165,7 +167,7 @@ export const PROPOSAL_OPERATIONS = [
   defineOperation('POST /proposals/:id/approve', {
     ...SINGLE_PROPOSAL,
     summary: "Approves a proposal's current plan. The caller must be an approver other than the author",
-    body: z.strictObject({ digest: zDigest }),
+    body: z.strictObject({ digest: zPlanDigest }),
     fields: {
       digest:
         'The `digest` of the plan that you reviewed. The request fails with 412 if the plan has changed.',

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { ROUTINE_WRITE_KINDS, zCollectionId, zUserSub } from '../names.ts';
+import { APPROVAL_EXEMPT_WRITE_KINDS, zCollectionId, zUserSub } from '../names.ts';
 import { pageSchema, zPageQuery } from './common.ts';
-import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
+import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 
 const boundedList = <S extends z.ZodType>(item: S) => z.array(item).max(LIMITS.protectionEntries);
 
-const ROUTINE_SUFFIX = new RegExp(`:(?:${ROUTINE_WRITE_KINDS.join('|')})$`, 'u');
+const ROUTINE_SUFFIX = new RegExp(`:(?:${APPROVAL_EXEMPT_WRITE_KINDS.join('|')})$`, 'u');
 const zTrusted = z
   .string()
   .refine(
@@ -53,7 +53,7 @@ export const PROTECTION_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     ifMatch: '/protections/:id',
-    conditions: UPSERT_CONDITIONS,
+    conditions: UPSERT_PRECONDITION_HEADER_DOCS,
     fields: {
       collection: 'The collection to protect, including its descendants, or `null` for all minions.',
       approvers: 'The users who may approve.',

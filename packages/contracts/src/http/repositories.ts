@@ -25,13 +25,13 @@ export const zRepositoryScope = z.discriminatedUnion('kind', [
 export type RepositoryScope = z.output<typeof zRepositoryScope>;
 
 /** Additional write permissions that a CI job can be given on top of an editor's. */
-export const REPOSITORY_ALLOWANCES = ['salt-control', 'secret-refs'] as const;
+export const EXTRA_CI_PERMISSIONS = ['salt-control', 'secret-refs'] as const;
 
 /** The permissions of the jobs that sign in through one CI rule. */
 export const zRepositoryTrust = z.strictObject({
   ci: z.string().min(1, 'is empty').max(LIMITS.idBytes),
   may: z.enum(['plan', 'apply']),
-  allow: z.array(z.enum(REPOSITORY_ALLOWANCES)).max(REPOSITORY_ALLOWANCES.length),
+  allow: z.array(z.enum(EXTRA_CI_PERMISSIONS)).max(EXTRA_CI_PERMISSIONS.length),
 });
 export type RepositoryTrust = z.output<typeof zRepositoryTrust>;
 

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zCollectionId, zPillarName } from '../names.ts';
 import { pageSchema, zPageQuery, zTime } from './common.ts';
-import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
+import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
 
 /** The pillar name and collection that a schema applies to. Without a collection, the schema belongs to `base`. */
 export type SchemaTarget = { collectionId: string | undefined; name: string };
@@ -58,7 +58,7 @@ export const SCHEMA_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     ifMatch: '/schemas/:id',
-    conditions: UPSERT_CONDITIONS,
+    conditions: UPSERT_PRECONDITION_HEADER_DOCS,
     fields: {
       required: 'Every minion in the scope must get the pillar. Default: `false`.',
       schema: 'The JSON Schema that the merged value must match. Default: `true`, which matches any value.',

@@ -37,7 +37,7 @@ export const zPillarSearch = z.strictObject({
 export type PillarSearchBody = z.infer<typeof zPillarSearch>;
 
 /** `POST /pillars/list`: root and minion pillars only, as in Salt.Box. */
-export const zPillarList = z.strictObject({
+export const zPillarListRequest = z.strictObject({
   tgt_type: z
     .enum(
       ['minion', 'root'],
@@ -51,10 +51,10 @@ export const zPillarList = z.strictObject({
   limit: zPageLimit.optional(),
   cursor: zCursor.optional(),
 });
-export type PillarList = z.infer<typeof zPillarList>;
+export type PillarListRequest = z.infer<typeof zPillarListRequest>;
 
 /** `GET /pillars/{pid}/reach`. Minions are sorted by master and ID. */
-export const zReachPage = pageSchema(
+export const zReachedMinionPage = pageSchema(
   z.strictObject({
     master: z.string(),
     minion_id: z.string(),
@@ -67,7 +67,7 @@ export const zReachPage = pageSchema(
  * `GET /pillars/for-target`. Selects exactly one environment: `pillarenv` if given, and otherwise
  * `{tgt_type}:{tgt_id};user:{user_sub}`, or `{tgt_type}:{tgt_id}` without a user.
  */
-export const zForTargetQuery = z.strictObject({
+export const zPillarsForTargetQuery = z.strictObject({
   tgt_type: zTgtType,
   tgt_id: z.string().min(1, 'tgt_id is empty').max(512, 'tgt_id is too long'),
   user_sub: zUserSub.optional(),
@@ -88,7 +88,7 @@ export const SEARCH_OPERATIONS = [
     scope: 'target',
     audited: { verb: 'list', subresource: null },
     floor: false,
-    body: zPillarList,
+    body: zPillarListRequest,
     answer: zPillarPage,
     fields: {
       tgt_type: 'Only pillars with this type of target.',
@@ -102,7 +102,7 @@ export const SEARCH_OPERATIONS = [
     permission: 'estate:read',
     scope: 'target',
     audited: { verb: 'list' },
-    query: zForTargetQuery,
+    query: zPillarsForTargetQuery,
     answer: zPillarPage,
     fields: {
       user_sub: "The user in the environment's name, for collections and saved defaults.",
@@ -116,7 +116,7 @@ export const SEARCH_OPERATIONS = [
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery,
-    answer: zReachPage,
+    answer: zReachedMinionPage,
     example: { params: { pid: '$task_pillar' }, query: { limit: '100' } },
   }),
   defineOperation('POST /pillars/search', {

@@ -4,7 +4,7 @@ import { defineOperation } from './operation.ts';
 import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole } from './tokens.ts';
 
 /** `GET /changes`. With `once`, the stream sends the changes since Last-Event-ID and then closes. */
-export const zChangesQuery = z.strictObject({ once: z.enum(['true', 'false']).optional() });
+export const zChangeStreamQuery = z.strictObject({ once: z.enum(['true', 'false']).optional() });
 
 /** `GET /limits`. Lists every limit, so that nobody has to discover one by hitting it. */
 export const zLimits = z.strictObject({
@@ -40,7 +40,7 @@ export const SELF_OPERATIONS = [
     permission: 'estate:read',
     scope: 'target',
     audited: { verb: 'watch' },
-    query: zChangesQuery,
+    query: zChangeStreamQuery,
     answers: ['text/event-stream'],
     events: {
       ready: z.strictObject({}).describe('The stream has started.'),

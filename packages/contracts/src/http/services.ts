@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { UNSET_ATTRIBUTE, zServiceEventType } from '../events/service-events.ts';
+import { UNSET_FIELDS_ATTRIBUTE, zServiceEventType } from '../events/service-events.ts';
 import { zPlatformTrust } from '../identity/host-keys.ts';
 import { zServiceName } from '../identity/workload.ts';
 import { documentedAs, schemaRef } from '../json-schema.ts';
@@ -11,15 +11,15 @@ import { defineOperation } from './operation.ts';
 import { zSubscription } from './subscriptions.ts';
 
 /** An event type that a service may publish. Without a schema, any data is accepted. */
-const zServiceType = z.strictObject({
+const zPublishableEventType = z.strictObject({
   type: zServiceEventType,
   /** JSON Schema draft 2020-12, or draft-07 if `$schema` says so. */
   schema: zValue.optional(),
 });
-export type ServiceType = z.infer<typeof zServiceType>;
+export type PublishableEventType = z.infer<typeof zPublishableEventType>;
 
 const zServiceTypes = z
-  .array(zServiceType)
+  .array(zPublishableEventType)
   .max(LIMITS.typesPerService, `more than ${LIMITS.typesPerService} types`)
   .refine((types) => new Set(types.map(({ type }) => type)).size === types.length, 'a type is listed twice');
 
@@ -85,12 +85,15 @@ export const zCloudEventPublish = zEventPublish
     for (const [name, value] of Object.entries(attributes)) {
       if (!/^[a-z0-9]{1,64}$/u.test(name))
         addProblem(name, 'an attribute name must be 1–64 characters from a–z 0–9');
-      if (name === UNSET_ATTRIBUTE) addProblem(name, 'Colonnade sets this attribute');
+      if (name === UNSET_FIELDS_ATTRIBUTE) addProblem(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
         addProblem(name, 'must be text, an integer, true or false');
     }
   });
-export type SentEvent = z.infer<typeof zEventPublish> & { source?: string; data_base64?: string | undefined };
+export type SubmittedServiceEvent = z.infer<typeof zEventPublish> & {
+  source?: string;
+  data_base64?: string | undefined;
+};
 
 export const zEventPublished = z.strictObject({
   id: z.string(),

@@ -21,7 +21,7 @@ const zPiecePath = zFilePath.extend({
   index: z.string().regex(/^(?:0|[1-9]\d{0,3})$/u, 'must be a non-negative integer'),
 });
 
-const zFileOffer = z.strictObject({
+const zSharedFileUploadRequest = z.strictObject({
   source: zMinionId,
   target: zMinionId,
   target_master: zMasterId.optional(),
@@ -31,7 +31,7 @@ const zFileOffer = z.strictObject({
   signed_at_ms: int({ min: 0 }),
   fingerprint: zMac,
 });
-export type FileOffer = z.infer<typeof zFileOffer>;
+export type SharedFileUploadRequest = z.infer<typeof zSharedFileUploadRequest>;
 
 const zSharedFileRequest = z.strictObject({
   source: zMinionId,
@@ -71,7 +71,7 @@ export const SHARED_FILE_OPERATIONS = [
     ...MASTER_OPERATION,
     summary: "Starts uploading a file from one minion to another, and returns the file's key",
     idempotency: 'refused',
-    body: zFileOffer,
+    body: zSharedFileUploadRequest,
     /** `key` is omitted if the same file has already been uploaded. */
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()).optional(), expires_at: zTime }),
     example: {

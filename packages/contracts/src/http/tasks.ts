@@ -1,19 +1,19 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { ERROR_CODES } from '../errors.ts';
-import { zIdentityBlock } from '../identity/workload.ts';
+import { zTaskIdentityBlock } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zTemplateId } from '../names.ts';
 import { pageSchema, zCursor, zPageLimitText, zTime } from './common.ts';
 import { zIdentityToken } from './identity.ts';
 import { defineOperation } from './operation.ts';
-import { zNamedValues, zPillarNames } from './templates.ts';
+import { zNamedPillarValues, zPillarNames } from './templates.ts';
 
 export const TASK_STATE_NAMES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
 export const zTaskState = z.enum(TASK_STATE_NAMES, `must be one of ${TASK_STATE_NAMES.join(', ')}`);
 
 /** The minions and collections that a task is for. */
-export const taskTargets = {
+export const TASK_TARGET_FIELDS = {
   minions: z
     .array(z.strictObject({ master: zMasterId, minion_id: zMinionId }))
     .max(LIMITS.minionsPerTask, `more than ${LIMITS.minionsPerTask} minions`)
@@ -28,15 +28,15 @@ export const taskTargets = {
 /** `POST /tasks`. Creates a task and its pillars from a template. */
 export const zTaskCreate = z.strictObject({
   tpl_id: zTemplateId,
-  ...taskTargets,
-  pillars: zNamedValues,
+  ...TASK_TARGET_FIELDS,
+  pillars: zNamedPillarValues,
   /** The names of the caller's saved defaults to copy into the task. Secrets are copied without being shown. */
   from_defaults: zPillarNames.optional(),
   /** Also saves `pillars` as the caller's defaults for the template. */
   save_as_defaults: z.boolean('must be true or false').optional(),
   /** After this many seconds, the task's pillars are no longer served, whatever its state. */
   expires_in_s: int({ min: 1, max: 366 * 86400 }).optional(),
-  identity: zIdentityBlock.optional(),
+  identity: zTaskIdentityBlock.optional(),
 });
 export type TaskCreate = z.infer<typeof zTaskCreate>;
 
@@ -51,7 +51,7 @@ export const zTaskView = z.strictObject({
   /** The environment from which the task's runner reads its pillars. */
   pillarenv: z.string(),
   /** Absent if the task's minions get no token. */
-  identity_block: zIdentityBlock.optional(),
+  identity_block: zTaskIdentityBlock.optional(),
   created_by: z.string(),
   updated_by: z.string(),
   created_at: zTime,

@@ -3,7 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zNewTemplateId, zPillarName } from '../names.ts';
 import { zCollectionName } from './collections.ts';
-import { pageSchema, secretField, secretIfRefused, zPageQuery, zTime } from './common.ts';
+import { pageSchema, secretField, secretIfRefusedOrMarked, zPageQuery, zTime } from './common.ts';
 import { defineOperation } from './operation.ts';
 import { zPillarView } from './pillars.ts';
 
@@ -54,17 +54,17 @@ export const zTemplateWithDefaults = z.strictObject({
   clock: int(),
 });
 
-const zNamedValue = z.strictObject({
+const zNamedPillarValue = z.strictObject({
   name: zPillarName,
-  value: secretField(zValue, secretIfRefused),
+  value: secretField(zValue, secretIfRefusedOrMarked),
   is_secret: z.boolean('must be true or false').optional(),
 });
-export type NamedValue = z.infer<typeof zNamedValue>;
+export type NamedPillarValue = z.infer<typeof zNamedPillarValue>;
 
 const tooManyMessage = `more than ${LIMITS.pillarsPerTask} pillars`;
 export const zPillarNames = z.array(zPillarName).max(LIMITS.pillarsPerTask, tooManyMessage);
-export const zNamedValues = z
-  .array(zNamedValue)
+export const zNamedPillarValues = z
+  .array(zNamedPillarValue)
   .max(LIMITS.pillarsPerTask, tooManyMessage)
   .refine(
     (values) => new Set(values.map(({ name }) => name)).size === values.length,
@@ -72,13 +72,13 @@ export const zNamedValues = z
   );
 
 /** `PUT /tasks/template/{tpl_id}/defaults`. Defaults that appear in neither list are left unchanged. */
-export const zDefaultsPut = z.strictObject({
-  pillars: zNamedValues,
+export const zTemplateDefaultsPut = z.strictObject({
+  pillars: zNamedPillarValues,
   remove: zPillarNames.optional(),
 });
 
 /** A user's defaults for one template, with secrets masked. */
-export const zDefaultsView = z.strictObject({ items: z.array(zPillarView) });
+export const zTemplateDefaultsView = z.strictObject({ items: z.array(zPillarView) });
 
 export const TEMPLATE_OPERATIONS = [
   defineOperation('POST /tasks/templates', {
@@ -161,7 +161,7 @@ export const TEMPLATE_OPERATIONS = [
     permission: 'estate:read',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: 'defaults' },
-    answer: zDefaultsView,
+    answer: zTemplateDefaultsView,
     example: { params: { tpl_id: 'deploy' } },
   }),
   defineOperation('PUT /tasks/template/:tpl_id/defaults', {
@@ -169,8 +169,8 @@ export const TEMPLATE_OPERATIONS = [
     permission: 'pillar:write',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: 'defaults' },
-    body: zDefaultsPut,
-    answer: zDefaultsView,
+    body: zTemplateDefaultsPut,
+    answer: zTemplateDefaultsView,
     fields: { remove: 'Names of saved defaults to remove.' },
     example: {
       params: { tpl_id: 'deploy' },

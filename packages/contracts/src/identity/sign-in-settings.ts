@@ -11,7 +11,7 @@ function wholeNumber(min: number, max: number) {
 const zFlag = z.union([z.boolean(), z.stringbool()], 'must be true or false');
 
 /** Accepts https URLs and loopback http URLs, without credentials. */
-export function isSafeUrl(text: string): boolean {
+export function isHttpsOrLoopbackUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname, username, password } = new URL(text);
   if (username !== '' || password !== '') return false;
@@ -50,7 +50,7 @@ export const zGroupRoles = z
 export type GroupRole = z.infer<typeof zGroupRoles>[number];
 
 const zPeople = z.strictObject({
-  issuer: z.string().refine(isSafeUrl, UNSAFE_URL_MESSAGE),
+  issuer: z.string().refine(isHttpsOrLoopbackUrl, UNSAFE_URL_MESSAGE),
   client_id: zText,
   scopes: z
     .array(zText)
@@ -63,7 +63,7 @@ const zPeople = z.strictObject({
   life_s: zLifetimeSeconds.default(8 * 3600),
   roles: zGroupRoles,
 });
-export type PeopleSettings = z.infer<typeof zPeople>;
+export type PeopleSignInSettings = z.infer<typeof zPeople>;
 
 export const zCiRuleName = z
   .string()
@@ -92,16 +92,16 @@ const zCiRule = z
       )
       .max(LIMITS.scopedRoles),
   })
-  .refine(({ issuer, jwks }) => jwks !== undefined || isSafeUrl(issuer), {
+  .refine(({ issuer, jwks }) => jwks !== undefined || isHttpsOrLoopbackUrl(issuer), {
     error: `${UNSAFE_URL_MESSAGE}, unless jwks has its keys`,
     path: ['issuer'],
   });
 export type CiRule = z.infer<typeof zCiRule>;
 
 /** The name of the rule that `root_public_key` adds. */
-export const ROOT_KEY_RULE = 'root-key';
+export const ROOT_KEY_RULE_NAME = 'root-key';
 /** The name of the rule that `colonnade deploy` adds in place of a retired bootstrap token. */
-export const DOCTOR_RULE = 'doctor';
+export const DOCTOR_RULE_NAME = 'doctor';
 
 /** `sign_in` of colonnade.yaml. */
 export const zSignInBlock = z.strictObject({
@@ -112,8 +112,8 @@ export const zSignInBlock = z.strictObject({
     .array(zCiRule)
     .refine((rules) => new Set(rules.map(({ name }) => name)).size === rules.length, 'a name is listed twice')
     .refine(
-      (rules) => rules.every(({ name }) => name !== ROOT_KEY_RULE),
-      `the name ${ROOT_KEY_RULE} is reserved`,
+      (rules) => rules.every(({ name }) => name !== ROOT_KEY_RULE_NAME),
+      `the name ${ROOT_KEY_RULE_NAME} is reserved`,
     )
     .default([]),
 });
@@ -123,7 +123,7 @@ export const zSignInSettings = zSignInBlock
   .extend({
     url: z
       .string(UNSAFE_URL_MESSAGE)
-      .refine(isSafeUrl, UNSAFE_URL_MESSAGE)
+      .refine(isHttpsOrLoopbackUrl, UNSAFE_URL_MESSAGE)
       .transform((url) => url.replace(/\/+$/u, '')),
     root_public_key: z
       .string()

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { defineGrantedEndpoint, zGrant } from '../kms/grant.ts';
-import { zOpenContext } from '../kms/kms.ts';
+import { zDecryptContext } from '../kms/kms.ts';
 import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from '../names.ts';
 import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from '../pillars/pillarenv.ts';
 import { HOST_KEY_PATTERN, zHostSecret, zPlatformTrust } from './host-keys.ts';
@@ -34,7 +34,7 @@ export const JWKS_MAX_AGE_MS = 15_000;
  * How long services keep trusting keys that they cannot refresh. After that they reject all identities, since a key may
  * have been barred in the meantime.
  */
-export const JWKS_TRUST_MS = 5 * 60_000;
+export const STALE_JWKS_TRUST_MS = 5 * 60_000;
 /**
  * How long a client may cache keys that it fetched over HTTP. A new key is not used for signing until it has been
  * published for longer than any client or service caches keys.
@@ -85,7 +85,7 @@ export const zWorkloadClaims = z.object({
 export type WorkloadClaims = z.infer<typeof zWorkloadClaims>;
 
 /** Returns the `sub` claim of a workload's token. IDs cannot contain ":", so it is unique to the workload. */
-export function workloadSubject(workload: Workload): string {
+export function workloadTokenSubject(workload: Workload): string {
   switch (workload.kind) {
     case 'task':
       return `task:${workload.task}`;
@@ -129,7 +129,7 @@ export function listWorkloadScopes(
  * Whether a workload may read a stored pillar: one in its own scopes or, for a master, in the scope of any of its
  * minions.
  */
-export function isWorkloadScope(
+export function canWorkloadReadScope(
   workload: Workload,
   context: { tgt_type: string; tgt_id: string; pillarenv: string },
 ): boolean {
@@ -159,7 +159,7 @@ const zIssuedToken = z.strictObject({
 });
 
 /** Issues a task's identity. The user who signed the grant becomes its owner. */
-export const kmsIssueTask = defineGrantedEndpoint({
+export const kmsIssueTaskToken = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-task.api'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -181,7 +181,7 @@ export const zAudience = z
  * Renews a workload's token. With `audience`, it returns a non-renewable token for that audience. With `minion`, a
  * master gets the identity of one of its minions.
  */
-export const kmsRenewWorkload = defineEndpoint({
+export const kmsRenewWorkloadToken = defineEndpoint({
   subject: buildSubject('kms', 'identity-renew.api'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -199,41 +199,41 @@ export const kmsRenewWorkload = defineEndpoint({
 const tokenOptionFields = { audience: zAudience.optional(), algorithm: zWorkloadAlgorithm.optional() };
 
 /** A task's `identity` block. With `file`, its minions get its token as a file. */
-export const zIdentityBlock = z
+export const zTaskIdentityBlock = z
   .strictObject({ file: z.boolean('must be true or false'), ...tokenOptionFields })
   .refine(({ algorithm, audience }) => algorithm === undefined || audience !== undefined, {
     path: ['audience'],
     error: 'is required when algorithm is set',
   });
-export type IdentityBlock = z.output<typeof zIdentityBlock>;
+export type TaskIdentityBlock = z.output<typeof zTaskIdentityBlock>;
 
 /**
  * Describes the token that a task's minions get. `permit` proves that the task's creator allowed it, but is not a
  * credential by itself.
  */
-export const zTaskDelivery = z.strictObject({
+export const zTaskTokenDelivery = z.strictObject({
   ...tokenOptionFields,
   permit: z.string().regex(/^[0-9a-f]{64}$/u),
 });
-export type TaskDelivery = z.output<typeof zTaskDelivery>;
+export type TaskTokenDelivery = z.output<typeof zTaskTokenDelivery>;
 
 /** Allows masters to fetch a task's tokens for its minions. Requires a grant from the task's creator. */
-export const kmsPermitDelivery = defineGrantedEndpoint({
+export const kmsPermitTaskTokenDelivery = defineGrantedEndpoint({
   subject: buildSubject('kms', 'delivery-permit.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'task.issue',
   request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId, ...tokenOptionFields }),
-  response: zTaskDelivery,
+  response: zTaskTokenDelivery,
 });
 
 /** Issues a live task's token to a master, provided that delivery was permitted. */
-export const kmsDeliverTask = defineEndpoint({
+export const kmsDeliverTaskToken = defineEndpoint({
   subject: buildSubject('kms', 'delivery-use.api'),
   sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: zTaskDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
+  request: zTaskTokenDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
   response: zIssuedToken,
 });
 
@@ -279,7 +279,7 @@ export const kmsEnroll = defineEndpoint({
 });
 
 /** Exchanges a host's long-lived key for a token. */
-export const kmsUseHostKey = defineEndpoint({
+export const kmsSignInWithHostKey = defineEndpoint({
   subject: buildSubject('kms', 'host-key-use.api'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -291,25 +291,25 @@ export const kmsUseHostKey = defineEndpoint({
 /**
  * Decrypts secrets for a workload, authorized by its own token. The KMS checks the signature, state and scope itself.
  */
-export const kmsOpenForWorkload = defineEndpoint({
+export const kmsDecryptForWorkload = defineEndpoint({
   subject: buildSubject('kms', 'open.workload'),
   sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
     token: zWorkloadToken,
-    items: batchSchema(z.strictObject({ context: zOpenContext, enc: zValue })),
+    items: batchSchema(z.strictObject({ context: zDecryptContext, enc: zValue })),
   }),
   response: z.strictObject({ items: z.array(itemResultSchema(zValue)) }),
 });
 
 export const WORKLOAD_ENDPOINTS = [
-  kmsIssueTask,
-  kmsRenewWorkload,
-  kmsPermitDelivery,
-  kmsDeliverTask,
+  kmsIssueTaskToken,
+  kmsRenewWorkloadToken,
+  kmsPermitTaskTokenDelivery,
+  kmsDeliverTaskToken,
   kmsCreateEnrollment,
   kmsEnroll,
-  kmsUseHostKey,
-  kmsOpenForWorkload,
+  kmsSignInWithHostKey,
+  kmsDecryptForWorkload,
 ] as const;

@@ -10,7 +10,7 @@ export const zAuthorityName = z
   .regex(/^[a-z][a-z0-9-]{0,31}$/u, 'must be 1–32 characters from a-z, 0-9 and -, and begin with a letter');
 
 /** The names that a CA may sign. `*` matches any string. */
-export const AUTHORITY_RULES = {
+export const CA_ALLOWED_NAME_FIELDS = {
   /** These minions may use their own ID as a certificate name. */
   hosts: z
     .array(
@@ -24,12 +24,12 @@ export const AUTHORITY_RULES = {
 };
 
 /** A root rotation goes through these states in order, and then returns to `steady`. */
-export const AUTHORITY_STATES = ['steady', 'trusting-new', 'signing-with-new'] as const;
+export const CA_ROTATION_STATES = ['steady', 'trusting-new', 'signing-with-new'] as const;
 
-const zAuthority = z.strictObject({
+const zCertificateAuthority = z.strictObject({
   name: z.string(),
-  ...AUTHORITY_RULES,
-  state: z.enum(AUTHORITY_STATES),
+  ...CA_ALLOWED_NAME_FIELDS,
+  state: z.enum(CA_ROTATION_STATES),
   /** Increases with each step of a rotation. */
   step: int({ min: 1 }),
   /** The trusted roots as PEM. The signing root comes first, so the bundle changes with every step. */
@@ -37,7 +37,7 @@ const zAuthority = z.strictObject({
   /** When the signing root expires, as Unix time in milliseconds. */
   expires_at_ms: int({ min: 0 }),
 });
-export type Authority = z.output<typeof zAuthority>;
+export type CertificateAuthority = z.output<typeof zCertificateAuthority>;
 
 /** Lists the CAs, sorted by name. */
 export const kmsListAuthorities = defineEndpoint({
@@ -45,7 +45,7 @@ export const kmsListAuthorities = defineEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({}),
-  response: z.strictObject({ authorities: z.array(zAuthority) }),
+  response: z.strictObject({ authorities: z.array(zCertificateAuthority) }),
 });
 
 /** Creates a CA. Requires an admin's grant for exactly these names. */
@@ -54,8 +54,8 @@ export const kmsCreateAuthority = defineGrantedEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'authority.create',
-  request: z.strictObject({ grant: zGrant, name: zAuthorityName, ...AUTHORITY_RULES }),
-  response: zAuthority,
+  request: z.strictObject({ grant: zGrant, name: zAuthorityName, ...CA_ALLOWED_NAME_FIELDS }),
+  response: zCertificateAuthority,
 });
 
 /**
@@ -68,5 +68,5 @@ export const kmsRotateAuthority = defineGrantedEndpoint({
   callers: ['pillar-api'],
   grant: 'authority.rotate',
   request: z.strictObject({ grant: zGrant, name: zAuthorityName, step: int({ min: 1 }) }),
-  response: zAuthority,
+  response: zCertificateAuthority,
 });

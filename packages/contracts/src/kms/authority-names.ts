@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { ColonnadeError } from '../errors.ts';
 import { parseEnv } from '../pillars/pillarenv.ts';
-import type { Authority } from './authorities.ts';
-import type { OpenContext } from './kms.ts';
+import type { CertificateAuthority } from './authorities.ts';
+import type { DecryptContext } from './kms.ts';
 
 const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
 
@@ -13,9 +13,9 @@ const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
  * @throws ColonnadeError `unprocessable`
  */
 export function resolveCertificateNames(
-  { name: ca, hosts, names }: Pick<Authority, 'name' | 'hosts' | 'names'>,
+  { name: ca, hosts, names }: Pick<CertificateAuthority, 'name' | 'hosts' | 'names'>,
   requestedNames: readonly string[] | undefined,
-  { pillarenv }: Pick<OpenContext, 'pillarenv'>,
+  { pillarenv }: Pick<DecryptContext, 'pillarenv'>,
 ): string[] {
   const env = parseEnv(pillarenv);
   const minion = env.kind === 'minion' ? env : undefined;

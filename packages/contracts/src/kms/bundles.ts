@@ -4,36 +4,36 @@ import { z } from 'zod';
 import { encodePlainJson, int } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
-import { kmsOpenForMerger, zOpenContext } from './kms.ts';
+import { kmsDecryptForMerger, zDecryptContext } from './kms.ts';
 
-const { token, master, minion_id } = kmsOpenForMerger.request.shape;
+const { token, master, minion_id } = kmsDecryptForMerger.request.shape;
 
 /** The bundle's key is derived from the whole label, so a forged label yields a useless key. */
-const zBundleLabel = zOpenContext.omit({ name: true }).extend({
+const zSecretBundleLabel = zDecryptContext.omit({ name: true }).extend({
   /** The key version that encrypts the bundle's secrets. */
   kid: z.string().max(1024),
   secrets: int({ min: 1, max: LIMITS.kmsBatchItems }),
   /** A random ID, so that no two bundles share a key. */
   id: z.string().max(64),
 });
-export type BundleLabel = z.output<typeof zBundleLabel>;
+export type SecretBundleLabel = z.output<typeof zSecretBundleLabel>;
 
 /** Bundles secrets that share a scope and a key version. The response reveals nothing without the key. */
-export const kmsBundle = defineEndpoint({
+export const kmsBundleSecrets = defineEndpoint({
   subject: buildSubject('kms', 'bundle.merger'),
   sealedReply: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
-  request: kmsOpenForMerger.request,
+  request: kmsDecryptForMerger.request,
   /** `sealed_b64`: nonce, ciphertext and tag of AES-256-GCM over the JSON list of the values. */
-  response: z.strictObject({ label: zBundleLabel, sealed_b64: z.string() }),
+  response: z.strictObject({ label: zSecretBundleLabel, sealed_b64: z.string() }),
 });
 
 /**
  * Records merges in the audit log, then returns the keys for their bundles. Each merge is allowed or refused
  * independently.
  */
-export const kmsRelease = defineEndpoint({
+export const kmsReleaseBundleKeys = defineEndpoint({
   subject: buildSubject('kms', 'release.merger'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -42,7 +42,7 @@ export const kmsRelease = defineEndpoint({
   request: z.compile(
     z.strictObject({
       askers: batchSchema(z.strictObject({ token, master })),
-      bundles: batchSchema(zBundleLabel),
+      bundles: batchSchema(zSecretBundleLabel),
       merges: batchSchema(
         z.strictObject({
           /** `asker` and `bundles` are indexes into the lists above. */

@@ -1,32 +1,32 @@
-import { FIELD_ID } from '@colonnade/value/outline';
+import { FIELD_ID_PATTERN } from '@colonnade/value/outline';
 import { z } from 'zod';
 import { zValue } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { zEnc } from '../pillars/enc.ts';
-import { zRecipe } from '../pillars/recipes.ts';
-import { zOpenContext } from './kms.ts';
+import { zGeneratedValueRecipe } from '../pillars/recipes.ts';
+import { zDecryptContext } from './kms.ts';
 
-const zFieldId = z.string().regex(FIELD_ID);
+const zFieldId = z.string().regex(FIELD_ID_PATTERN);
 const zKeptFields = z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) });
 
 /**
  * Changes the secret fields of outlines. Each item gets a new `$enc` for the same location, containing the fields from
  * `keep`, `also`, `set` and `generate`. No plaintext leaves crypto-kms, so no grant is needed.
  */
-export const kmsFields = defineEndpoint({
+export const kmsChangeSecretFields = defineEndpoint({
   subject: buildSubject('kms', 'fields.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
     items: batchSchema(
       z.strictObject({
-        context: zOpenContext,
+        context: zDecryptContext,
         /** The stored `$enc`, and the IDs of the fields to keep. */
         keep: zKeptFields.optional(),
         /** Fields to keep from a second `$enc` for the same location. Releases before 0.4.0 reject this. */
         also: zKeptFields.optional(),
         set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
-        generate: z.array(zRecipe),
+        generate: z.array(zGeneratedValueRecipe),
       }),
     ),
   }),
@@ -35,4 +35,4 @@ export const kmsFields = defineEndpoint({
     items: z.array(itemResultSchema(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
   }),
 });
-export type FieldsChange = z.output<typeof kmsFields.request>['items'][number];
+export type SecretFieldsChange = z.output<typeof kmsChangeSecretFields.request>['items'][number];

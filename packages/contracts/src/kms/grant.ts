@@ -8,7 +8,7 @@ export const GRANT_LIFETIME_S = 30;
 
 /**
  * The claims of a grant, which is a single-use (`jti`) HS256 JWT. Its `kid` is the ID of the user's API token, and its
- * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `computeGrantResource`.
+ * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `computeGrantRequestDigest`.
  */
 export const zGrantClaims = z.object({
   aud: z.literal(GRANT_AUDIENCE),
@@ -47,7 +47,7 @@ export function deriveGrantKey(apiToken: string): Buffer {
  * cannot be used for another key or encrypted value, more permissions or a longer lifetime.
  * @param message any grant in it is ignored
  */
-export function computeGrantResource<Req extends z.ZodType>(
+export function computeGrantRequestDigest<Req extends z.ZodType>(
   endpoint: Pick<GrantedEndpoint<Req>, 'subject' | 'request'>,
   message: RequestWithoutGrant<Req>,
 ): string {

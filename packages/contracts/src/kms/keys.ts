@@ -6,9 +6,9 @@ import { defineGrantedEndpoint, zGrant } from './grant.ts';
 /** The endpoints for crypto-kms's keyring. They never expose key material. */
 
 /** The key that encrypts pillars. */
-export const PILLARS_KEY = 'pillars';
+export const PILLARS_KEY_NAME = 'pillars';
 /** The key from which the signing keys for workload identities are derived. It is never used for encryption. */
-export const IDENTITY_KEY = 'identity';
+export const IDENTITY_KEY_NAME = 'identity';
 
 export const KEY_STATES = ['prepublished', 'active', 'retired', 'destroyed'] as const;
 /** One version of a key, without the key material. Times are in milliseconds since the epoch. */

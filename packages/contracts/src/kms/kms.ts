@@ -7,7 +7,7 @@ import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zEnc } from '../pillars/enc.ts';
 import { defineGrantedEndpoint, zGrant } from './grant.ts';
-import { openForMergerWire } from './open-wire.ts';
+import { decryptForMergerCodec } from './open-wire.ts';
 
 const zPillarenv = z.string().min(1).max(1024);
 /** Only the length of a stored name is checked, so that records that predate our naming rules stay readable. */
@@ -20,10 +20,10 @@ export const zSealContext = z.strictObject({
   pillarenv: zPillarenv,
   name: zPillarName,
 });
-export const zOpenContext = zSealContext.extend({ tgt_id: z.string().max(1024), name: zStoredName });
-export type OpenContext = z.infer<typeof zOpenContext>;
+export const zDecryptContext = zSealContext.extend({ tgt_id: z.string().max(1024), name: zStoredName });
+export type DecryptContext = z.infer<typeof zDecryptContext>;
 /** Deliberately lenient, so that one invalid item does not fail the whole batch. The KMS checks each item itself. */
-const zItemContext = zOpenContext;
+const zItemContext = zDecryptContext;
 /** A stored value with the `$enc` marker. The KMS checks its format and reports errors per item. */
 const zStoredEnc = zValue;
 
@@ -36,7 +36,7 @@ export const kmsSeal = defineEndpoint({
 });
 
 /** Reveals one secret. Requires a grant from the requesting user. */
-export const kmsOpenForApi = defineGrantedEndpoint({
+export const kmsRevealSecret = defineGrantedEndpoint({
   subject: buildSubject('kms', 'open.api'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -56,7 +56,7 @@ export const kmsOpenForApi = defineGrantedEndpoint({
  * Checks that a user-supplied `$enc` value decrypts under its exact AAD, without returning the plaintext. It needs a
  * reveal grant, because only users who can read secrets may store encrypted values.
  */
-export const kmsVerifyForApi = defineGrantedEndpoint({
+export const kmsVerifySuppliedCiphertext = defineGrantedEndpoint({
   subject: buildSubject('kms', 'verify.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -70,7 +70,7 @@ export const kmsVerifyForApi = defineGrantedEndpoint({
  * The grant covers exactly these locations, in this order. The user must be allowed to read secrets, because a secret's
  * location determines who can read it.
  */
-export const kmsReseal = defineGrantedEndpoint({
+export const kmsResealMovedSecrets = defineGrantedEndpoint({
   subject: buildSubject('kms', 'reseal.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -86,7 +86,7 @@ export const kmsReseal = defineGrantedEndpoint({
  * Checks that stored `$enc` values still decrypt in their own location, meaning that the key is known and nothing was
  * altered. It needs no grant, since it moves nothing and shows nothing.
  */
-export const kmsCheck = defineEndpoint({
+export const kmsCheckDecryptable = defineEndpoint({
   subject: buildSubject('kms', 'check.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -98,7 +98,7 @@ export const kmsCheck = defineEndpoint({
  * Returns the type of each stored value, so that callers can detect a replacement that changes the type. It reveals no
  * content, so it needs no grant.
  */
-export const kmsTypes = defineEndpoint({
+export const kmsGetSecretValueTypes = defineEndpoint({
   subject: buildSubject('kms', 'types.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -131,7 +131,7 @@ export const kmsRewrap = defineEndpoint({
 });
 
 /** Decrypts the secrets for one minion's merge, authorized by its master's token. */
-export const kmsOpenForMerger = defineEndpoint({
+export const kmsDecryptForMerger = defineEndpoint({
   subject: buildSubject('kms', 'open.merger'),
   sealedReply: true,
   server: 'crypto-kms',
@@ -143,7 +143,7 @@ export const kmsOpenForMerger = defineEndpoint({
     items: batchSchema(z.strictObject({ context: zItemContext, enc: zStoredEnc })),
   }),
   response: z.strictObject({ items: z.array(itemResultSchema(zValue)) }),
-  wire: openForMergerWire,
+  wire: decryptForMergerCodec,
 });
 
 /** Computes the HMAC of a SHA-256 hash with a key that only the KMS has, to fingerprint idempotent requests. */
@@ -156,9 +156,9 @@ export const kmsMac = defineEndpoint({
 });
 
 /** `task` allows issuing task identities. */
-export const READER_RIGHTS = ['reveal', 'admin', 'task'] as const;
+export const GRANT_KEY_RIGHTS = ['reveal', 'admin', 'task'] as const;
 /** Registers the grant key of a new API token. Requires an admin's grant. */
-export const kmsPutReader = defineGrantedEndpoint({
+export const kmsRegisterGrantKey = defineGrantedEndpoint({
   subject: buildSubject('kms', 'readers-put.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -167,7 +167,7 @@ export const kmsPutReader = defineGrantedEndpoint({
     grant: zGrant,
     token_id: z.string().regex(/^[A-Za-z0-9]{8,32}$/u),
     sub: z.string().min(1).max(128),
-    rights: z.array(z.enum(READER_RIGHTS)).min(1),
+    rights: z.array(z.enum(GRANT_KEY_RIGHTS)).min(1),
     /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
     reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
     grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
@@ -177,7 +177,7 @@ export const kmsPutReader = defineGrantedEndpoint({
   response: z.strictObject({}),
 });
 
-export const kmsDeleteReader = defineGrantedEndpoint({
+export const kmsDeleteGrantKey = defineGrantedEndpoint({
   subject: buildSubject('kms', 'readers-delete.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -187,7 +187,7 @@ export const kmsDeleteReader = defineGrantedEndpoint({
 });
 
 /** Whether crypto-kms has read this token from its own BOOTSTRAP_TOKEN_FILE, and no admin has deleted it since. */
-export const kmsHasBootstrap = defineEndpoint({
+export const kmsHasBootstrapToken = defineEndpoint({
   subject: buildSubject('kms', 'readers-bootstrap.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -206,7 +206,7 @@ export const MASTER_TOKEN_TYP = 'colonnade-master+jwt';
  * The rules for a master's token, as options of jose's `jwtVerify`. All verifiers share them, so that no token passes
  * in one place and fails in another. Each verifier checks the owner and the revocation itself.
  */
-export const masterTokenRules = {
+export const masterTokenVerifyOptions = {
   algorithms: ['EdDSA'],
   typ: MASTER_TOKEN_TYP,
   issuer: IDENTITY_ISSUER,
@@ -216,12 +216,12 @@ export const masterTokenRules = {
   clockTolerance: 5,
 };
 /** Returns the `sub` claim of a master's token. */
-export function masterSubject(master: string): string {
+export function masterTokenSubject(master: string): string {
   return `master:${master}`;
 }
 
 /** Issues a token for a logical master. It is returned once and never stored. */
-export const kmsIssueMaster = defineGrantedEndpoint({
+export const kmsIssueMasterToken = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-issue.api'),
   sealedReply: true,
   server: 'crypto-kms',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getLongCertificateWarnings } from './long-certificates.ts';
+import { getCertificateLifetimeWarnings } from './long-certificates.ts';
 
 const buildOutline = (valid: string) => ({
   tls: { '!generate': { type: 'certificate', ca: 'internal', valid } },
@@ -8,10 +8,10 @@ const buildOutline = (valid: string) => ({
 
 test('warns only about a new lifetime of 825 days or more', () => {
   assert.match(
-    getLongCertificateWarnings('web', undefined, buildOutline('825d')).join(),
+    getCertificateLifetimeWarnings('web', undefined, buildOutline('825d')).join(),
     /web:tls has valid: 825d/u,
   );
-  assert.deepEqual(getLongCertificateWarnings('web', undefined, buildOutline('824d')), []);
-  assert.deepEqual(getLongCertificateWarnings('web', buildOutline('7300d'), buildOutline('7300d')), []);
-  assert.deepEqual(getLongCertificateWarnings('web', undefined, { '!generate': 'password' }), []);
+  assert.deepEqual(getCertificateLifetimeWarnings('web', undefined, buildOutline('824d')), []);
+  assert.deepEqual(getCertificateLifetimeWarnings('web', buildOutline('7300d'), buildOutline('7300d')), []);
+  assert.deepEqual(getCertificateLifetimeWarnings('web', undefined, { '!generate': 'password' }), []);
 });

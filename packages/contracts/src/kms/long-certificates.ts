@@ -6,7 +6,7 @@ import { parseDurationMs } from '../pillars/recipes.ts';
 const APPLE_LIMIT_MS = parseDurationMs('825d');
 
 /** Warns about the certificate recipes that a change gives too long a lifetime. They are still accepted. */
-export function getLongCertificateWarnings(
+export function getCertificateLifetimeWarnings(
   name: string,
   before: Value = null,
   after: Value = null,

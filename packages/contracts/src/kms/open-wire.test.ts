@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { decode, encode } from '../bus/codec.ts';
-import { kmsOpenForMerger } from './kms.ts';
-import { openForMergerWire as wire } from './open-wire.ts';
+import { kmsDecryptForMerger } from './kms.ts';
+import { decryptForMergerCodec as wire } from './open-wire.ts';
 
 const enc = { $enc: { v: 1n, ct_b64: 'AA==', alg: 'A256GCM' } };
 const context = { tgt_type: 'minion', tgt_id: 'a', pillarenv: 'minion_id:a;master:m1', name: 'p' } as const;
@@ -43,16 +43,16 @@ describe('the handwritten codec for decryption requests', () => {
   test('writes and reads exactly as the schema does', () => {
     fc.assert(
       fc.property(anyRequest, fc.array(result, { maxLength: 5 }), (message, items) => {
-        const bytes = Buffer.from(encode(kmsOpenForMerger.request, message));
+        const bytes = Buffer.from(encode(kmsDecryptForMerger.request, message));
         for (const _ of ['first', 'with its texts at hand']) {
           assert.deepEqual(Buffer.from(wire.writeRequest(message)), bytes);
         }
         const decodedRequest = wire.readRequest(bytes) as Value | undefined;
         assert.ok(
           decodedRequest !== undefined &&
-            valuesEqual(decodedRequest, decode(kmsOpenForMerger.request, bytes) as Value),
+            valuesEqual(decodedRequest, decode(kmsDecryptForMerger.request, bytes) as Value),
         );
-        const reply = Buffer.from(encode(kmsOpenForMerger.response, { items }));
+        const reply = Buffer.from(encode(kmsDecryptForMerger.response, { items }));
         assert.deepEqual(Buffer.from(wire.writeResponse({ items })), reply);
         const decodedReply = wire.readResponse(reply) as Value | undefined;
         assert.equal(
@@ -60,7 +60,7 @@ describe('the handwritten codec for decryption requests', () => {
           items.every(({ ok }) => ok),
         );
         if (decodedReply !== undefined)
-          assert.ok(valuesEqual(decodedReply, decode(kmsOpenForMerger.response, reply) as Value));
+          assert.ok(valuesEqual(decodedReply, decode(kmsDecryptForMerger.response, reply) as Value));
       }),
     );
   });
@@ -89,7 +89,7 @@ describe('the handwritten codec for decryption requests', () => {
     test(`leaves a request with ${label} to the schema, which rejects it`, () => {
       const bytes = Buffer.from(JSON.stringify({ ...request, items: [{ context, enc: 1 }], ...change }));
       assert.equal(wire.readRequest(bytes), undefined);
-      assert.throws(() => decode(kmsOpenForMerger.request, bytes), { code: 'bad_request' });
+      assert.throws(() => decode(kmsDecryptForMerger.request, bytes), { code: 'bad_request' });
     });
   }
 
@@ -102,7 +102,7 @@ describe('the handwritten codec for decryption requests', () => {
   ]) {
     test(`leaves the response ${reply} to the schema, which rejects it`, () => {
       assert.equal(wire.readResponse(Buffer.from(reply)), undefined);
-      assert.throws(() => decode(kmsOpenForMerger.response, reply), { code: 'bad_request' });
+      assert.throws(() => decode(kmsDecryptForMerger.response, reply), { code: 'bad_request' });
     });
   }
 });

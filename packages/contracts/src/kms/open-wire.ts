@@ -6,7 +6,7 @@ import type { ErrorCode } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { TGT_TYPES, type TgtType, zMasterId, zMinionId } from '../names.ts';
 
-/** Mirrors `zOpenContext`. */
+/** Mirrors `zDecryptContext`. */
 type OpenContext = { tgt_type: TgtType; tgt_id: string; pillarenv: string; name: string };
 type Item = { context: OpenContext; enc: Value };
 type Request = { token: string; master: string; minion_id: string; items: Item[] };
@@ -19,7 +19,7 @@ const TARGET_TYPES: ReadonlySet<unknown> = new Set(TGT_TYPES);
  * A handwritten codec for a merge's messages, since the schema would cost more than the merge. Its output is identical
  * to the schema's. It returns undefined for any input that is not clearly valid, so that the schema checks it.
  */
-export const openForMergerWire: WireCodec<Request, Response> = {
+export const decryptForMergerCodec: WireCodec<Request, Response> = {
   writeRequest: ({ items, master, minion_id, token }) =>
     Buffer.from(
       `{"items":[${items.map(serializeItem).join(',')}],"master":${stringifyCanonical(master)},` +

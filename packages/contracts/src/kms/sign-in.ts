@@ -33,7 +33,7 @@ export const kmsSignIn = defineEndpoint({
  * Registers a short-lived sign-in that inherits the permissions of the API token that signed the grant. It keeps them
  * only as long as that token does.
  */
-export const kmsTradeToken = defineGrantedEndpoint({
+export const kmsTradeTokenForSignIn = defineGrantedEndpoint({
   subject: buildSubject('kms', 'sign-in-trade.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],

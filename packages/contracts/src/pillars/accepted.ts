@@ -24,7 +24,7 @@ export type SecretSources = z.infer<typeof zSecretSources>;
 const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
 
 /** Returns a minion's accepted pillar, with secrets still encrypted. Errors: not_found (there is none). */
-export const hooksAccepted = defineEndpoint({
+export const hooksGetAcceptedPillar = defineEndpoint({
   subject: buildSubject('policies', 'accepted'),
   server: 'hook-runner',
   callers: ['pillar-merger'],
@@ -35,9 +35,9 @@ export const hooksAccepted = defineEndpoint({
     sources: zSecretSources.optional(),
   }),
 });
-export type AcceptedPillar = z.output<typeof hooksAccepted.response>;
+export type HookAcceptedPillar = z.output<typeof hooksGetAcceptedPillar.response>;
 
-export const zMinionGeneration = z.strictObject({
+export const zMinionGenerationStatus = z.strictObject({
   /**
    * The last generation that the hooks accepted. Null if there is none, or if that generation had no policy rule and
    * was not meant to be served.
@@ -61,8 +61,8 @@ const zExpectedDirective = z.strictObject({
 });
 export type ExpectedDirective = z.infer<typeof zExpectedDirective>;
 
-export const zMinionPolicies = z.strictObject({
-  generation: zMinionGeneration,
+export const zMinionPolicyStatus = z.strictObject({
+  generation: zMinionGenerationStatus,
   expected: z.array(zExpectedDirective),
 });
 
@@ -70,10 +70,10 @@ export const zMinionPolicies = z.strictObject({
  * Returns a minion's generation, its pending changes and the directives expected to report. Errors: unknown_master,
  * unknown_minion.
  */
-export const hooksMinionPolicies = defineEndpoint({
+export const hooksGetMinionPolicyStatus = defineEndpoint({
   subject: buildSubject('hooks', 'minion-policies'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: zMinion,
-  response: zMinionPolicies,
+  response: zMinionPolicyStatus,
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
 import { decode, encode, encodeOrdered } from '../bus/codec.ts';
-import { compileWire } from './compile-wire.ts';
+import { mergerCompileCodec } from './compile-wire.ts';
 import { mergerCompile } from './merger.ts';
 
 const reply = {
@@ -11,12 +11,12 @@ const reply = {
     { ok: true, result: { pillar: fromPlain({ b: 1, a: ['é😀', null], '"': {} }), secrets: ['b'] } },
     { ok: false, error: { code: 'too_large', message: 'x' } },
   ],
-} satisfies Parameters<typeof compileWire.writeResponse>[0];
+} satisfies Parameters<typeof mergerCompileCodec.writeResponse>[0];
 
 test('writes and reads a response exactly as the schema does', () => {
-  const bytes = compileWire.writeResponse(reply);
+  const bytes = mergerCompileCodec.writeResponse(reply);
   assert.deepEqual(Buffer.from(bytes), Buffer.from(encodeOrdered(mergerCompile.response, reply)));
-  const decoded = compileWire.readResponse(bytes);
+  const decoded = mergerCompileCodec.readResponse(bytes);
   assert.ok(decoded !== undefined);
   assert.deepEqual(
     encode(mergerCompile.response, decoded),
@@ -25,7 +25,7 @@ test('writes and reads a response exactly as the schema does', () => {
 });
 
 test('leaves anything that is not clearly valid to the schema', () => {
-  const validJson = Buffer.from(compileWire.writeResponse(reply)).toString();
+  const validJson = Buffer.from(mergerCompileCodec.writeResponse(reply)).toString();
   for (const [from, to] of [
     ['"clock":7', '"clock":7.0'],
     ['"clock":7', '"clock":9007199254740993'],
@@ -39,7 +39,7 @@ test('leaves anything that is not clearly valid to the schema', () => {
   ] as const) {
     assert.ok(validJson.includes(from));
     const bytes = Buffer.from(validJson.replace(from, to));
-    assert.equal(compileWire.readResponse(bytes), undefined, to);
+    assert.equal(mergerCompileCodec.readResponse(bytes), undefined, to);
     assert.throws(() => decode(mergerCompile.response, bytes), { code: 'bad_request' }, to);
   }
 });

@@ -14,7 +14,7 @@ type Response = { clock: number; items: Item[] };
  * Encodes responses by hand, because checking a large compiled pillar against the schema costs more than serializing
  * it. Requests are still validated by the schema.
  */
-export const compileWire: WireCodec<Request, Response> = {
+export const mergerCompileCodec: WireCodec<Request, Response> = {
   writeRequest: (request) => toCanonicalBytes(request),
   readRequest: () => undefined,
   writeResponse: ({ clock, items }) =>

@@ -27,7 +27,7 @@ export const estateRegisterMinion = defineEndpoint({
  * Asks pillar-api to create a minion's missing generated values from the recipes in the minion's scopes. Idempotent.
  * Errors: unauthorized, unknown_master.
  */
-export const estateGenerate = defineEndpoint({
+export const estateGenerateMinionValues = defineEndpoint({
   subject: buildSubject('estate', 'generate'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
@@ -61,7 +61,7 @@ export const zAffectedMinionInfo = z.strictObject({
 export type AffectedMinionInfo = z.infer<typeof zAffectedMinionInfo>;
 
 /** Lists the minions that a change affects. A short or empty page is not necessarily the last. */
-export const estateListAffected = defineEndpoint({
+export const estateListAffectedMinions = defineEndpoint({
   subject: buildSubject('estate', 'list-touched'),
   server: 'pillar-api',
   callers: ['hook-runner'],

@@ -17,7 +17,7 @@ export type MergeStrategy = (typeof MERGE_STRATEGIES)[number];
  */
 export function checkMergeOptions(pillar: { name: string; value: Value; isSecret?: boolean }): void {
   if (pillar.name === MERGE_OPTIONS_PILLAR)
-    readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
+    createMergeStrategyLookup([pillar.isSecret === true ? null : pillar.value]);
 }
 
 /** The key whose entry can set a default strategy, as in `{'*': {default: deep}}`. */
@@ -28,7 +28,9 @@ export const DEFAULT_MERGE_KEY = '*';
  * The last entry for that name wins, or else the last default.
  * @throws ColonnadeError `value_invalid`
  */
-export function readMergeOptions(values: readonly Value[]): (name: string) => MergeStrategy | undefined {
+export function createMergeStrategyLookup(
+  values: readonly Value[],
+): (name: string) => MergeStrategy | undefined {
   const strategies = new Map<string, MergeStrategy>();
   let fallback: MergeStrategy | undefined;
   for (const value of values) {

@@ -5,7 +5,7 @@ import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zSecretSources } from './accepted.ts';
-import { compileWire } from './compile-wire.ts';
+import { mergerCompileCodec } from './compile-wire.ts';
 
 /** The placeholder shown instead of a secret's value. */
 export const SECRET_MASK = '*******';
@@ -20,7 +20,7 @@ export const zPillarenvRequest = z
   )
   .refine((text) => !/[\u0000-\u001f\u007f]/u.test(text), 'pillarenv contains a control character');
 
-export const zOrigin = z.strictObject({
+export const zPillarOrigin = z.strictObject({
   /** Null if a previewed change would create the pillar. */
   pid: z.string().nullable(),
   tgt_type: zTgtType,
@@ -29,7 +29,7 @@ export const zOrigin = z.strictObject({
   /** For an unsaved value, the zero-based index of the change that it comes from. */
   change: int().optional(),
 });
-export type Origin = z.infer<typeof zOrigin>;
+export type PillarOrigin = z.infer<typeof zPillarOrigin>;
 
 /**
  * Whether the value comes from an unsaved change. Such a value could turn out to be a secret, so it is treated as one,
@@ -45,9 +45,9 @@ export const zExplainedKey = z.strictObject({
   is_secret: z.boolean(),
   /** The plain value or SECRET_MASK. Null if values are omitted, or if the merger was not given this value. */
   value: secretField(zValue, isFromUnsavedChange),
-  winner: zOrigin,
+  winner: zPillarOrigin,
   /** The origins that the winner overrode, nearest first. */
-  overrode: z.array(zOrigin),
+  overrode: z.array(zPillarOrigin),
 });
 
 export const zExplanation = z.strictObject({
@@ -76,7 +76,7 @@ export const zUnsavedChange = z.strictObject({
 export type UnsavedChange = z.infer<typeof zUnsavedChange>;
 
 /** A scope's past contents. The values are not sent to the merger. */
-export const zPastScope = z.strictObject({
+export const zPastScopeContents = z.strictObject({
   pillarenv: z.string(),
   pillars: z.array(
     z.strictObject({
@@ -88,7 +88,7 @@ export const zPastScope = z.strictObject({
     }),
   ),
 });
-export type PastScope = z.infer<typeof zPastScope>;
+export type PastScopeContents = z.infer<typeof zPastScopeContents>;
 
 /** A minion's past memberships, used instead of its current record. The minion may since have been deleted. */
 const zPastMemberships = z.strictObject({
@@ -122,7 +122,7 @@ export const mergerExplain = defineEndpoint({
      * Replaces the current contents of these scopes. If the merge needs another scope, the call fails with
      * `unavailable` and should be retried.
      */
-    past: z.array(zPastScope).optional(),
+    past: z.array(zPastScopeContents).optional(),
     former: zPastMemberships.optional(),
   }),
   response: zExplanation,
@@ -158,14 +158,14 @@ export const mergerCompile = defineEndpoint({
       ),
     ),
   }),
-  wire: compileWire,
+  wire: mergerCompileCodec,
 });
 
 /**
  * Tells a master which minions to refresh, by adding an entry to its refresh stream. `redis_unavailable` means that
  * nothing was added. Repeating the call is harmless.
  */
-export const mergerRefresh = defineEndpoint({
+export const mergerRequestMinionRefresh = defineEndpoint({
   subject: buildSubject('merger', 'refresh'),
   server: 'pillar-merger',
   callers: ['hook-runner'],

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 
 /** How a technique runs on a minion: for only `one` directive, once with all directives `merged`, or `many` times. */
-export const zTechniqueInstances = z.enum(['one', 'merged', 'many']);
+export const zTechniqueInstanceMode = z.enum(['one', 'merged', 'many']);
 
 /** A directive as applied by one rule. */
 const zDirectiveUse = z.strictObject({
@@ -22,7 +22,7 @@ export const zExplainedPolicies = z.strictObject({
       /** Why the policy cannot run. If set, `technique` and `instances` are absent. */
       error: z.string().optional(),
       technique: z.string().optional(),
-      instances: zTechniqueInstances.optional(),
+      instances: zTechniqueInstanceMode.optional(),
       directives: z.array(zDirectiveUse),
       /** The directives that were discarded in favor of this policy. */
       discarded: z.array(zDirectiveUse.extend({ reason: z.string() })),

@@ -26,7 +26,7 @@ const COMMON_FIELDS = {
   every: zDuration.optional(),
 };
 
-export const zRecipe = z.discriminatedUnion(
+export const zGeneratedValueRecipe = z.discriminatedUnion(
   'type',
   [
     z.strictObject({
@@ -46,10 +46,10 @@ export const zRecipe = z.discriminatedUnion(
   ],
   'must be password, ssh-key or certificate',
 );
-export type Recipe = z.output<typeof zRecipe>;
+export type GeneratedValueRecipe = z.output<typeof zGeneratedValueRecipe>;
 
 /** The parts that each recipe type generates. A password is just one private string. */
-export const GENERATED_PARTS = {
+export const RECIPE_OUTPUT_FIELDS = {
   'ssh-key': { private: 'private', public: 'public' },
   certificate: { key: 'private', cert: 'public', ca: 'public' },
 } as const;

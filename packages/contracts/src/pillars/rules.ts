@@ -26,7 +26,7 @@ export function listRuleConditions(rule: CollectionRule): RuleCondition[] {
 const SUBNET = /^(?:[\d*]+(?:\.[\d*]+){3}|[\da-f]*:[\da-f:]*)\/\d{1,3}$/iu;
 
 /** Warns of patterns that are valid, but were probably meant as subnets. */
-export function getRuleWarnings(rule: CollectionRule): string[] {
+export function getSubnetPatternWarnings(rule: CollectionRule): string[] {
   const fields = listRuleConditions(rule).flatMap((condition) =>
     'pattern' in condition && SUBNET.test(condition.pattern) ? condition.field : [],
   );

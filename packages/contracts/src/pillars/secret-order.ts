@@ -6,7 +6,7 @@ import {
   type Value,
   type ValueObject,
   valuesEqual,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value';
 import { ENC_MARKER, hasEncMarker } from './enc.ts';
 
@@ -36,7 +36,7 @@ export function joinKeyOrder(value: Value, order: unknown): Value {
 
 /** Attaches the plaintext's key order to a newly encrypted value, unless the keys are already sorted. */
 export function attachKeyOrder(sealed: Value, plain: Value): Value {
-  if (valuesIdentical(plain, parseValue(stringifyCanonical(plain)))) return sealed;
+  if (valuesEqualWithKeyOrder(plain, parseValue(stringifyCanonical(plain)))) return sealed;
   const positions = listKeyPositions(plain).map((position) => position.toString(36));
   return joinKeyOrder(sealed, `${getNonce(sealed)} ${positions.join(',')}`);
 }

@@ -9,7 +9,7 @@ export const TASK_STATES_BUCKET = 'colonnade-tasks';
 export const TASK_STATES_STREAM = `KV_${TASK_STATES_BUCKET}`;
 const PREFIX = `$KV.${TASK_STATES_BUCKET}.`;
 export const TASK_STATES_SUBJECTS = `${PREFIX}>`;
-export const TASK_HEARTBEAT_SUBJECT = `${PREFIX}beat`;
+export const TASK_BUCKET_HEARTBEAT_SUBJECT = `${PREFIX}beat`;
 /** Treat the view as stale after this many milliseconds without a heartbeat. */
 export const TASK_STATES_STALE_MS = 5000;
 
@@ -27,16 +27,16 @@ export function parseTaskStateSubject(subject: string): string | undefined {
   return key === undefined ? undefined : Buffer.from(key, 'base64url').toString('utf8');
 }
 
-export const zTaskEntry = z.strictObject({
+export const zTaskLivenessEntry = z.strictObject({
   v: int({ min: 1, max: 1 }),
   live: z.boolean(),
   /** Milliseconds since the epoch, or null if the task is live until it ends. */
   expires_at_ms: int({ min: 0 }).nullable(),
 });
-export type TaskEntry = z.infer<typeof zTaskEntry>;
+export type TaskLivenessEntry = z.infer<typeof zTaskLivenessEntry>;
 
 /**
  * A heartbeat is written after all the task states known at the time, so a reader that has seen it has also seen those
  * states.
  */
-export const zTaskHeartbeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });
+export const zTaskBucketHeartbeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });

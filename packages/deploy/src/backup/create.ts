@@ -1,7 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { recordMissingHosts } from '../hosts/missing-hosts.ts';
+import { recordUnreachableHosts } from '../hosts/missing-hosts.ts';
 import { pauseParts } from '../hosts/pause.ts';
 import { downloadFromHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
@@ -11,8 +11,8 @@ import { fetchMetrics } from '../servers/http.ts';
 import { listAllStreams, listRunningProcesses, recordBackupTime } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { saveEstate } from './estate.ts';
-import { describeMissingFolders, LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
-import { openClusterSource } from './kubernetes.ts';
+import { describeMissingFolders, HOOK_LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
+import { openKubernetesBackupSource } from './kubernetes.ts';
 import {
   type BackupManifest,
   LAST_BACKUP_FILE,
@@ -20,7 +20,7 @@ import {
   STATE_FOLDER_SERVICES,
   writeManifest,
 } from './manifest.ts';
-import { saveRootKeys } from './root-keys.ts';
+import { saveEncryptedRootKeys } from './root-keys.ts';
 import type { BackupSource } from './source.ts';
 import { listSavedStreams, saveStreams } from './streams.ts';
 
@@ -34,13 +34,15 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
-  await recordMissingHosts(site);
-  await using source = site.config.kubernetes ? await openClusterSource(site) : createHostsSource(site);
+  await recordUnreachableHosts(site);
+  await using source = site.config.kubernetes
+    ? await openKubernetesBackupSource(site)
+    : createHostsSource(site);
   const metadata = {
     created_at: await saveSnapshot(site, source, dir),
     streams: await listSavedStreams(dir),
   };
-  saveRootKeys(site, dir);
+  saveEncryptedRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...metadata });
   await source.recordForDoctor(manifest.created_at);
   // The backup is complete even if NATS does not answer now.
@@ -83,7 +85,7 @@ async function findLeader(site: Installation): Promise<string | undefined> {
   const runners = filterReachable(site, listInstances(site, ['hook-runner']));
   if (runners.length < 2) return undefined;
   const metrics = await Promise.all(runners.map((runner) => fetchMetrics(site, runner).catch(() => '')));
-  return runners[metrics.findIndex((text) => LEADER_METRIC_PATTERN.test(text))]?.host;
+  return runners[metrics.findIndex((text) => HOOK_LEADER_METRIC_PATTERN.test(text))]?.host;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
-import { recordTimestamp, requireOwnCluster } from './kubernetes.ts';
+import { recordTimestampForDoctor, requireMatchingClusterRootKey } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
 import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
@@ -10,7 +10,7 @@ import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
  * Runs a test restore on this machine and records the result for `doctor`. Changes nothing else.
  * @throws ColonnadeError from `readManifest`, `requireRootKey`, `verifyByTestRestore` and `recordProvenBackup`
  */
-export async function drillBackup(
+export async function runRestoreDrill(
   site: Installation,
   dir: string,
 ): Promise<TestRestoreResult & { created_at: string }> {
@@ -57,6 +57,6 @@ async function writeLastProven(site: Installation, timestamp: string): Promise<v
   site.secrets.put(LAST_PROVEN_BACKUP_FILE, timestamp);
   if (!site.config.kubernetes) return;
   site.print('recording the result for the doctor CronJob');
-  await requireOwnCluster(site);
-  await recordTimestamp(site, LAST_PROVEN_BACKUP_FILE, timestamp);
+  await requireMatchingClusterRootKey(site);
+  await recordTimestampForDoctor(site, LAST_PROVEN_BACKUP_FILE, timestamp);
 }

@@ -44,7 +44,7 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
 }
 
 /** Copies the estate of a backup into the empty store. */
-export async function loadEstate(site: Installation, dir: string): Promise<void> {
+export async function restoreEstate(site: Installation, dir: string): Promise<void> {
   if (usesSqlite(site)) {
     const stateDir = getStateDir(site, 'pillar-api');
     const script = `umask 077; mkdir -p ${stateDir}; cat >${stateDir}/${ESTATE_FILE}`;

@@ -4,13 +4,13 @@ import {
   getStateDir,
   type Installation,
   type Instance,
-  listHosts,
+  listHostsRunningPart,
 } from '../installation.ts';
 import type { BackupManifest } from './manifest.ts';
 
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
 /** Matches the metrics of the hook-runner that leads. */
-export const LEADER_METRIC_PATTERN = /^colonnade_hook_runner_leads\S* 1$/mu;
+export const HOOK_LEADER_METRIC_PATTERN = /^colonnade_hook_runner_leads\S* 1$/mu;
 const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
 const COPY_LOG_ARCHIVE = 'audit-sink-copy.tar.gz';
 
@@ -32,14 +32,14 @@ function buildStateFolder(site: Installation, instance: Instance, file: string, 
  * stream, but only the leader has the generations and whatever its hooks have written.
  */
 export function listFoldersToSave(site: Installation, leader?: string): StateFolder[] {
-  const logs = listHosts(site, 'audit-sink').map((host, index) =>
+  const logs = listHostsRunningPart(site, 'audit-sink').map((host, index) =>
     buildStateFolder(
       site,
       { part: 'audit-sink', host },
       index === 0 ? PRIMARY_LOG_ARCHIVE : COPY_LOG_ARCHIVE,
     ),
   );
-  const host = leader ?? filterReachable(site, listHosts(site, 'hook-runner'))[0];
+  const host = leader ?? filterReachable(site, listHostsRunningPart(site, 'hook-runner'))[0];
   const runner =
     host === undefined ? [] : [buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE)];
   return [...filterReachable(site, logs), ...runner];
@@ -54,10 +54,10 @@ export function listFoldersToRestore(
   site: Installation,
   { files }: Pick<BackupManifest, 'files'>,
 ): StateFolder[] {
-  const [primaryHost = '', copyHost] = listHosts(site, 'audit-sink');
+  const [primaryHost = '', copyHost] = listHostsRunningPart(site, 'audit-sink');
   const buildLogFolder = (host: string, file: string, subpath?: string) =>
     buildStateFolder(site, { part: 'audit-sink', host }, file, subpath);
-  const [host = ''] = listHosts(site, 'hook-runner');
+  const [host = ''] = listHostsRunningPart(site, 'hook-runner');
   const folders = [buildLogFolder(primaryHost, PRIMARY_LOG_ARCHIVE)];
   if (copyHost !== undefined) {
     const archive = COPY_LOG_ARCHIVE in files ? COPY_LOG_ARCHIVE : PRIMARY_LOG_ARCHIVE;
@@ -75,7 +75,7 @@ export function listFoldersToRestore(
 export function describeMissingFolders(site: Installation, folders: readonly StateFolder[]): string[] {
   const isMissing = (file: string) => !folders.some((folder) => folder.file === file);
   const locationHint = site.isCluster ? '' : ` in ${getStateDir(site, 'audit-sink')}/earlier`;
-  const [, copyHost = ''] = listHosts(site, 'audit-sink');
+  const [, copyHost = ''] = listHostsRunningPart(site, 'audit-sink');
   return [
     ...(site.missing.has(copyHost)
       ? [

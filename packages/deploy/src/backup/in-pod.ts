@@ -5,15 +5,15 @@ import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { listInstances, openInstallation } from '../installation.ts';
 import { retryWithProgress } from '../retry.ts';
-import { HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
+import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
 import { listAllStreams, provisionStreams, recordBackupTime } from '../servers/nats.ts';
 import { probeInstance } from '../servers/probe.ts';
 import { getErrorMessage } from '../text.ts';
-import { loadEstate, saveEstate } from './estate.ts';
-import { HEARTBEAT_TIMEOUT_S } from './manifest.ts';
-import { loadStreams, saveStreams } from './streams.ts';
+import { restoreEstate, saveEstate } from './estate.ts';
+import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
+import { restoreStreams, saveStreams } from './streams.ts';
 
 const openSite = () =>
   openInstallation(POD_CONFIG_FILE, {
@@ -28,12 +28,12 @@ const openSite = () =>
  * @param scales a list of `KIND/NAME=REPLICAS`
  */
 async function runWatchdog(...scales: string[]): Promise<void> {
-  appendFileSync(HEARTBEAT_FILE, '');
-  const readHeartbeat = (): number => statSync(HEARTBEAT_FILE).mtimeMs;
+  appendFileSync(BACKUP_HEARTBEAT_FILE, '');
+  const readHeartbeat = (): number => statSync(BACKUP_HEARTBEAT_FILE).mtimeMs;
   let lastHeartbeat = readHeartbeat();
   while (
     await poll(
-      { timeoutMs: HEARTBEAT_TIMEOUT_S * 1000, pause: 1000 },
+      { timeoutMs: PAUSE_HEARTBEAT_TIMEOUT_S * 1000, pause: 1000 },
       () => readHeartbeat() !== lastHeartbeat,
     )
   )
@@ -70,8 +70,8 @@ async function load(dir: string, verify?: string): Promise<void> {
   await retryWithProgress(site, 'MongoDB', () => requireEmptyDatabase(site));
   for (const instance of listInstances(site, ['nats', 'exchange']))
     await retryWithProgress(site, instance.host, () => probeInstance(site, instance));
-  await loadEstate(site, dir);
-  await loadStreams(site, dir, verify === 'true');
+  await restoreEstate(site, dir);
+  await restoreStreams(site, dir, verify === 'true');
   await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
 }
 

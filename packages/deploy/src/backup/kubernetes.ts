@@ -3,24 +3,31 @@
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { seedBridgeKey } from '../bridge-keys.ts';
-import { type Installation, listHosts, listWorkloads } from '../installation.ts';
-import { type Part, SCRATCH_DIR, SERVERS, SERVICES, toPart, type Workload } from '../parts.ts';
+import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
+import { type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
+import {
+  type KubernetesWorkloadName,
+  type Part,
+  SCRATCH_DIR,
+  SERVICES,
+  THIRD_PARTY_SERVERS,
+  toPart,
+} from '../parts.ts';
 import { type RunningProgram, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
-import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
+import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
 import { buildServerBackupPod, buildVolumeBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
 import { recordServerLayout } from '../runtimes/kubernetes/server-layout.ts';
-import { OWNER_FILE } from '../runtimes/kubernetes/start.ts';
-import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
+import { VOLUME_OWNER_FILE } from '../runtimes/kubernetes/start.ts';
+import { TLS_ROTATOR_NAME } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
-import { LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
+import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
-import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutSignal } from './pods.ts';
+import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutAbortSignal } from './pods.ts';
 import type { BackupSource } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
@@ -30,20 +37,20 @@ const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
-export async function openClusterSource(site: Installation): Promise<BackupSource> {
-  const keySecret = await requireOwnCluster(site);
-  const replicas = new Map<Workload, number>();
-  for (const workload of listWorkloads(site, PAUSED_SERVICES))
+export async function openKubernetesBackupSource(site: Installation): Promise<BackupSource> {
+  const keySecret = await requireMatchingClusterRootKey(site);
+  const replicas = new Map<KubernetesWorkloadName, number>();
+  for (const workload of withEventsWorkload(site, PAUSED_SERVICES))
     replicas.set(
       workload,
-      (await fetchReplicaCount(site, workload)) || listHosts(site, toPart(workload)).length,
+      (await fetchReplicaCount(site, workload)) || listHostsRunningPart(site, toPart(workload)).length,
     );
   const scales = [...replicas].map(([workload, count]) => `${getWorkloadRef(workload)}=${count}`);
   const pod = await startPod(site, 'backup', buildServerBackupPod(site, scales));
-  const paused = new Set<Workload>();
-  const resume = async (workload: Workload) => {
-    const currentReplicas = await fetchReplicaCount(withoutSignal(site), workload);
-    if (currentReplicas === 0) await scale(withoutSignal(site), workload, replicas.get(workload) ?? 1);
+  const paused = new Set<KubernetesWorkloadName>();
+  const resume = async (workload: KubernetesWorkloadName) => {
+    const currentReplicas = await fetchReplicaCount(withoutAbortSignal(site), workload);
+    if (currentReplicas === 0) await scale(withoutAbortSignal(site), workload, replicas.get(workload) ?? 1);
     paused.delete(workload);
     if (currentReplicas > 0)
       throw new ColonnadeError(
@@ -60,12 +67,12 @@ export async function openClusterSource(site: Installation): Promise<BackupSourc
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stack = new AsyncDisposableStack();
-      for (const workload of listWorkloads(site, parts)) {
+      for (const workload of withEventsWorkload(site, parts)) {
         paused.add(workload);
         stack.defer(() => resume(workload));
         await scale(site, workload, 0);
       }
-      for (const workload of listWorkloads(site, parts)) await waitUntilStopped(site, workload);
+      for (const workload of withEventsWorkload(site, parts)) await waitUntilStopped(site, workload);
       return stack.move();
     },
     saveServers: (dir) =>
@@ -79,7 +86,7 @@ export async function openClusterSource(site: Installation): Promise<BackupSourc
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    recordForDoctor: (timestamp) => recordTimestamp(site, LAST_BACKUP_FILE, timestamp),
+    recordForDoctor: (timestamp) => recordTimestampForDoctor(site, LAST_BACKUP_FILE, timestamp),
     recordForHealth: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
     waitUntilReady: (parts) => waitUntilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.detach() : await pod[Symbol.asyncDispose]()),
@@ -96,7 +103,7 @@ async function findLeader(
   for (let index = 0; index < runnerCount; index += 1) {
     const host = `hook-runner-${index}.hook-runner.${site.config.kubernetes}.svc`;
     const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
-    if (LEADER_METRIC_PATTERN.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))))
+    if (HOOK_LEADER_METRIC_PATTERN.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))))
       return host;
   }
   return undefined;
@@ -112,23 +119,23 @@ export async function restoreInCluster(
   manifest: BackupManifest,
   verify: boolean,
 ): Promise<void> {
-  checkRootKeys(site);
+  assertRootKeysMatchConfig(site);
   if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
     throw new ColonnadeError(
       'misconfigured',
       `the namespace ${site.config.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
-  seedBridgeKey(site.secrets);
+  createBridgeKeyOnFirstInstall(site.secrets);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);
   recordServerLayout(site);
   // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
-  const groups = buildManifestGroups(site).filter(([group]) => group !== TLS_ROTATOR);
+  const groups = buildManifestGroups(site).filter(([group]) => group !== TLS_ROTATOR_NAME);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   // Hold back the provisioning pod, which would create empty streams.
-  const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
+  const isEarly = (group: string) => ['namespace', ...THIRD_PARTY_SERVERS, 'backup'].includes(group);
   site.print('starting the servers');
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? items : [])));
   site.print(`restoring the backup of ${manifest.created_at}`);
@@ -137,10 +144,10 @@ export async function restoreInCluster(
     await apply([buildVolumeClaim(site, folder)]);
     await using volume = await startVolumePod(site, folder);
     // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
-    const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${OWNER_FILE}`;
+    const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${VOLUME_OWNER_FILE}`;
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
-  await recordTimestamp(site, LAST_BACKUP_FILE, manifest.created_at);
+  await recordTimestampForDoctor(site, LAST_BACKUP_FILE, manifest.created_at);
   site.print('starting the services');
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? [] : items)));
   await waitUntilReady(site, SERVICES);
@@ -170,7 +177,7 @@ async function loadServers(
  * @returns the name of the Secret that holds the root key
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
-export async function requireOwnCluster(site: Installation): Promise<string> {
+export async function requireMatchingClusterRootKey(site: Installation): Promise<string> {
   const outputFlag = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
   const name = await kubectl(site, ['get', getWorkloadRef('crypto-kms'), outputFlag]);
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
@@ -219,7 +226,11 @@ async function pipe(producer: RunningProgram, consumer: RunningProgram): Promise
 /**
  * Writes a timestamp into the Secret of the `doctor` CronJob. A later `kubectl apply` keeps keys that it did not write.
  */
-export const recordTimestamp = (site: Installation, key: string, timestamp: string): Promise<string> =>
+export const recordTimestampForDoctor = (
+  site: Installation,
+  key: string,
+  timestamp: string,
+): Promise<string> =>
   kubectl(site, [
     'patch',
     'secret',
@@ -227,28 +238,28 @@ export const recordTimestamp = (site: Installation, key: string, timestamp: stri
     `--patch=${JSON.stringify({ stringData: { [key]: timestamp } })}`,
   ]);
 
-const fetchReplicaCount = async (site: Installation, workload: Workload) =>
+const fetchReplicaCount = async (site: Installation, workload: KubernetesWorkloadName) =>
   Number(await kubectl(site, ['get', getWorkloadRef(workload), '--output=jsonpath={.spec.replicas}']));
 
 /** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
-const scale = (site: Installation, workload: Workload, count: number) =>
+const scale = (site: Installation, workload: KubernetesWorkloadName, count: number) =>
   kubectl(site, ['scale', getWorkloadRef(workload), `--replicas=${count}`]);
 
-const waitUntilStopped = (site: Installation, workload: Workload) =>
+const waitUntilStopped = (site: Installation, workload: KubernetesWorkloadName) =>
   retryWithProgress(site, `${workload} to stop`, async () => {
     const pods = await kubectl(site, ['get', 'pods', ...buildLivePodSelector(workload), '--output=name']);
     if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
   });
 
 async function waitUntilReady(site: Installation, parts: readonly Part[]): Promise<void> {
-  for (const workload of listWorkloads(site, parts)) {
+  for (const workload of withEventsWorkload(site, parts)) {
     await retryWithProgress(site, workload, async () => {
       const { spec, status } = JSON.parse(
         await kubectl(site, ['get', getWorkloadRef(workload), '--output=json']),
       );
       const ready = status.readyReplicas ?? 0;
       // kubectl may have scaled the service below its count in colonnade.yaml.
-      const expected = Math.min(spec.replicas || 1, listHosts(site, toPart(workload)).length);
+      const expected = Math.min(spec.replicas || 1, listHostsRunningPart(site, toPart(workload)).length);
       if (ready < expected)
         throw new Error(
           `${ready} of ${expected} pods are ready: see "kubectl logs ${getWorkloadRef(workload)}"`,

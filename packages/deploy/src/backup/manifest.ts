@@ -17,7 +17,7 @@ export const STATE_FOLDER_SERVICES = ['audit-sink', 'hook-runner'] as const;
 /** Services that stop for a backup. */
 export const PAUSED_SERVICES = ['pillar-api', ...STATE_FOLDER_SERVICES] as const;
 /** Paused services restart after this many seconds without a heartbeat from the CLI. */
-export const HEARTBEAT_TIMEOUT_S = 120;
+export const PAUSE_HEARTBEAT_TIMEOUT_S = 120;
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);
 const zBackupManifest = z.object({
@@ -64,7 +64,7 @@ export async function readManifest(dir: string): Promise<BackupManifest> {
  * Verifies the checksum of every file in a backup.
  * @throws ColonnadeError `misconfigured` if the folder is not a backup, `unprocessable` if it is damaged
  */
-export async function verifyBackup(dir: string): Promise<BackupManifest> {
+export async function verifyBackupChecksums(dir: string): Promise<BackupManifest> {
   const manifest = await readManifest(dir);
   await verifyFiles(dir, manifest);
   return manifest;

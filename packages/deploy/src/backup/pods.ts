@@ -4,9 +4,9 @@ import type { Installation } from '../installation.ts';
 import { type RunningProgram, readOutput, startProgram } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
-import { buildSelector, HEARTBEAT_FILE, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';
+import { BACKUP_HEARTBEAT_FILE, buildSelector, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';
 import { getErrorMessage } from '../text.ts';
-import { HEARTBEAT_TIMEOUT_S } from './manifest.ts';
+import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 
 const LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
@@ -31,7 +31,7 @@ export const kubectl = (site: Installation, args: readonly string[], input?: str
   readOutput(startKubectl(site, args), input);
 
 /** Detaches the installation from its abort signal, so that cleanup continues after Ctrl-C. */
-export const withoutSignal = (site: Installation): Installation => ({
+export const withoutAbortSignal = (site: Installation): Installation => ({
   ...site,
   signal: new AbortController().signal,
 });
@@ -62,12 +62,12 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   });
   const start = (script: string) =>
     startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
-  const sendHeartbeat = () => readOutput(start(`touch ${HEARTBEAT_FILE}`));
+  const sendHeartbeat = () => readOutput(start(`touch ${BACKUP_HEARTBEAT_FILE}`));
   let isDetached = false;
   const warn = (error: unknown) => {
     if (!isDetached)
       site.print(
-        `${getErrorMessage(error)}. The pod gives up after ${HEARTBEAT_TIMEOUT_S} s without contact`,
+        `${getErrorMessage(error)}. The pod gives up after ${PAUSE_HEARTBEAT_TIMEOUT_S} s without contact`,
       );
   };
   const heartbeatTimer = setInterval(() => sendHeartbeat().catch(warn), HEARTBEAT_INTERVAL_MS);
@@ -77,7 +77,7 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   };
   const remove = async () => {
     detach();
-    await kubectl(withoutSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
+    await kubectl(withoutAbortSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
   };
   await retryWithProgress(site, `the pod ${name} (see "kubectl describe pod ${name}")`, sendHeartbeat).catch(
     async (error) => {

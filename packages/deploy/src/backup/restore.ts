@@ -1,10 +1,15 @@
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { startServers, startServices } from '../apply.ts';
-import { buildStopAllScript, STARTED_DIR } from '../hosts/install.ts';
+import { startServices, startThirdPartyServers } from '../apply.ts';
+import { buildStopAllScript, STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { listDroppedHosts, readInstalledInstances } from '../hosts/installed.ts';
-import { checkHosts, prepareHosts, preparePrograms, prepareSecrets } from '../hosts/prepare.ts';
+import {
+  createMissingSecrets,
+  installProgramsOrPullImages,
+  markHostsAndUploadRelease,
+  runPreflightChecks,
+} from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
@@ -14,17 +19,17 @@ import { requireReferencedFiles } from '../referenced-files.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
-import { assertTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
+import { assertBootstrapTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
 import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
-import { loadEstate, readBackupMasters } from './estate.ts';
+import { readBackupMasters, restoreEstate } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { requireRootKey } from './root-keys.ts';
-import { isInbox, loadStreams } from './streams.ts';
+import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
 import type { TestRestoreResult } from './trial-restore.ts';
-import { deleteProtectorFiles, isUnprotecting, writePlainKeys } from './unprotect.ts';
+import { deleteProtectorFiles, isDroppingRootKeyProtection, writePlainRootKeys } from './unprotect.ts';
 
 type RestoreOptions = {
   /**
@@ -49,22 +54,22 @@ export async function restoreBackup(
 ): Promise<{ restored: string } & Partial<TestRestoreResult>> {
   const manifest = await readManifest(dir);
   // Without a protected root key, the bootstrap token cannot stay retired.
-  const unprotects = isUnprotecting(originalSite, manifest);
-  if (!unprotects) assertTokenStaysRetired(originalSite);
+  const unprotects = isDroppingRootKeyProtection(originalSite, manifest);
+  if (!unprotects) assertBootstrapTokenStaysRetired(originalSite);
   const unprotectedHint = unprotects
     ? '. If only the lost protector needed them, remove its "settings" instead'
     : '';
   const hint = originalSite.config.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
   requireReferencedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
   await requireRootKey(originalSite, dir, manifest);
-  if (manifest.streams.some(isInbox) && !originalSite.config.exchange)
+  if (manifest.streams.some(isSubscriberInboxStream) && !originalSite.config.exchange)
     throw new ColonnadeError(
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
     );
   if (!options.verify) await verifyFiles(dir, manifest);
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
-  const site = unprotects ? await writePlainKeys(originalSite, options.confirm) : originalSite;
+  const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await (site.config.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
@@ -86,13 +91,13 @@ async function restoreOnHosts(
   manifest: BackupManifest,
   { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
-  const release = await checkHosts(site, true);
+  const release = await runPreflightChecks(site, true);
   await requireEmptyDatabase(site);
   if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
   const installed = replace ? await readInstalledInstances(site) : [];
-  if (!unprotects) assertTokenStaysRetired(site, installed);
-  await preparePrograms(site, release);
-  prepareSecrets(site);
+  if (!unprotects) assertBootstrapTokenStaysRetired(site, installed);
+  await installProgramsOrPullImages(site, release);
+  createMissingSecrets(site);
   await restoreOperatorFiles(site, dir);
   await verifyRootKeysOnHosts(
     site,
@@ -106,12 +111,12 @@ async function restoreOnHosts(
       );
     await Promise.all(site.hosts.map((host) => moveAside(site, host)));
   }
-  await prepareHosts(site, release);
+  await markHostsAndUploadRelease(site, release);
   const rollout = { release, installed: [], replacesCredentials: false };
-  await startServers(site, rollout);
+  await startThirdPartyServers(site, rollout);
   site.print(`restoring the backup of ${manifest.created_at}`);
-  await loadEstate(site, dir);
-  await loadStreams(site, dir, verify);
+  await restoreEstate(site, dir);
+  await restoreStreams(site, dir, verify);
   for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
     await runOnHost(site, host, unpack, createReadStream(path.join(dir, file)));
   // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
@@ -123,7 +128,8 @@ async function restoreOnHosts(
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {
   const dirs = PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
-  if ((await runOnHost(site, host, `ls -d ${STARTED_DIR} ${dirs} 2>/dev/null || true`)) === '') return;
+  if ((await runOnHost(site, host, `ls -d ${STARTED_DIGESTS_DIR} ${dirs} 2>/dev/null || true`)) === '')
+    return;
   throw new ColonnadeError(
     'misconfigured',
     `${host} has data already. With --replace, everything stops and that data is moved aside`,
@@ -137,6 +143,8 @@ async function moveAside(site: Installation, host: string): Promise<void> {
   await runOnHost(
     site,
     host,
-    [buildStopAllScript(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED_DIR}`].join('\n'),
+    [buildStopAllScript(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED_DIGESTS_DIR}`].join(
+      '\n',
+    ),
   );
 }

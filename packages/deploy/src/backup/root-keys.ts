@@ -9,7 +9,7 @@ import { writePrivateFile } from '../secrets.ts';
 import { type BackupManifest, verifyFiles } from './manifest.ts';
 
 /** Copies the age files into a backup, so that a recovery key is enough to restore it. */
-export function saveRootKeys({ secrets }: Installation, dir: string): void {
+export function saveEncryptedRootKeys({ secrets }: Installation, dir: string): void {
   for (const file of ROOT_KEY_NAMES.map((name) => `${name}.age`).filter(secrets.has))
     writePrivateFile(path.join(dir, file), `${secrets.get(file)}\n`);
 }

@@ -21,7 +21,7 @@ const RETRY_DELAY_MS = 1000;
  * @param workDir the folder with the restored estate
  * @throws Error if a service does not start or rejects the token
  */
-export async function verifySignIn(
+export async function verifySignInToRestoredCopy(
   site: Installation,
   workDir: string,
   nats: { url: string; seed: string },

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { INBOX_PREFIX, isNoResponders, ORIGINAL_CREATED_KEY } from '@colonnade/bus';
+import { INBOX_STREAM_PREFIX, isNoResponders, ORIGINAL_CREATION_TIME_KEY } from '@colonnade/bus';
 import { ColonnadeError, formatQuantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
@@ -17,8 +17,8 @@ const PROPAGATION_TIMEOUT_MS = 5000;
 const UNPACK_TIMEOUT_MS = 30 * 60_000;
 
 /** Whether a stream is a subscriber's inbox, which lives on the exchange. */
-export const isInbox = (stream: string): boolean => stream.startsWith(INBOX_PREFIX);
-const getNatsUser = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
+export const isSubscriberInboxStream = (stream: string): boolean => stream.startsWith(INBOX_STREAM_PREFIX);
+const getNatsUser = (stream: string) => (isSubscriberInboxStream(stream) ? 'exchange' : 'backup');
 
 export const listSavedStreams = async (dir: string): Promise<string[]> =>
   (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
@@ -31,9 +31,9 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
 
 /**
  * Recreates the streams that `saveStreams` wrote.
- * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `loadStream`
+ * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `restoreStream`
  */
-export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
+export async function restoreStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
   const names = await listSavedStreams(dir);
   const conflictingNames = (await listAllStreams(site))
     .map(({ config }) => config.name)
@@ -45,7 +45,7 @@ export async function loadStreams(site: Installation, dir: string, verify: boole
     );
   }
   for (const name of names)
-    await withNats(site, getNatsUser(name), (nats) => loadStream(nats, name, dir, verify));
+    await withNats(site, getNatsUser(name), (nats) => restoreStream(nats, name, dir, verify));
 }
 
 /**
@@ -83,7 +83,7 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
-  config.metadata = { [ORIGINAL_CREATED_KEY]: created, ...config.metadata };
+  config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...config.metadata };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
   await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
   using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);
@@ -103,7 +103,7 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
  * @returns the number of messages
  * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing
  */
-export async function loadStream(
+export async function restoreStream(
   nats: NatsConnection,
   name: string,
   dir: string,
@@ -132,6 +132,6 @@ export async function loadStream(
  */
 function canShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
   const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();
-  const isEmptied = isInbox(config.name) || config.name === SERVICE_EVENTS_STREAM;
+  const isEmptied = isSubscriberInboxStream(config.name) || config.name === SERVICE_EVENTS_STREAM;
   return hasExpired || isEmptied || config.max_msgs_per_subject > 0;
 }

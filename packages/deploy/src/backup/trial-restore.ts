@@ -16,7 +16,7 @@ import {
 } from '@colonnade/contracts';
 import { findOnPath, startNats } from '@colonnade/embedded/servers';
 import { openSqliteSource } from '@colonnade/estate-store';
-import { openRestoredKeys } from '@colonnade/keyring';
+import { openBackupDecryptionCheck } from '@colonnade/keyring';
 import { hasFullPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
@@ -28,8 +28,8 @@ import { getErrorMessage } from '../text.ts';
 import { createDamageError, isDamageError, isSystemError } from './damage.ts';
 import { testRestoreEstate } from './estate.ts';
 import { type BackupManifest, ESTATE_FILE } from './manifest.ts';
-import { verifySignIn } from './sign-in.ts';
-import { loadStream } from './streams.ts';
+import { verifySignInToRestoredCopy } from './sign-in.ts';
+import { restoreStream } from './streams.ts';
 
 export type TestRestoreResult = {
   rows: number;
@@ -69,14 +69,14 @@ export async function runTestRestore(
   const rows = await check('the estate', () => testRestoreEstate(dir, workspace.dir));
   let messages = 0;
   for (const name of manifest.streams)
-    messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
+    messages += await check(`the stream ${name}`, () => restoreStream(server.nats, name, dir, true));
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
       throw createDamageError(`the stream ${KMS_STATE_STREAM} is missing`);
-    return await openRestoredKeys(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
+    return await openBackupDecryptionCheck(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
   });
   const decrypted = await check('the secrets', () =>
-    decryptAllSecrets(path.join(workspace.dir, ESTATE_FILE), decrypt),
+    verifyAllSecretsDecrypt(path.join(workspace.dir, ESTATE_FILE), decrypt),
   );
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
@@ -84,7 +84,8 @@ export async function runTestRestore(
       checkFolderArchive(site, server.bus, path.resolve(dir, file), workspace.dir),
     );
   // This check comes last, because the services write to the restored copy.
-  if (hasFullPackage()) await check('the sign-in', () => verifySignIn(site, workspace.dir, server));
+  if (hasFullPackage())
+    await check('the sign-in', () => verifySignInToRestoredCopy(site, workspace.dir, server));
   const signIn = hasFullPackage()
     ? 'works with the root key alone'
     : 'not tried: that needs the whole npm package';
@@ -121,9 +122,9 @@ authorization { users: [{ nkey: ${publicKey} }] }\n`;
 }
 
 /** @returns the number of secrets, including their earlier versions */
-export async function decryptAllSecrets(
+export async function verifyAllSecretsDecrypt(
   estateFile: string,
-  decrypt: Awaited<ReturnType<typeof openRestoredKeys>>,
+  decrypt: Awaited<ReturnType<typeof openBackupDecryptionCheck>>,
 ) {
   await using source = await openSqliteSource(estateFile);
   const failures = new Set<string>();

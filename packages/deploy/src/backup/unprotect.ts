@@ -4,7 +4,7 @@ import { loadRootKey, PROTECTED_KEY_EXTENSIONS, ROOT_KEY_NAMES } from '../root-k
 import type { BackupManifest } from './manifest.ts';
 
 /** Whether the operator has a recovery key for a protected root key, but has removed `root_key` from colonnade.yaml. */
-export function isUnprotecting(
+export function isDroppingRootKeyProtection(
   { recoveryKey, config, secrets }: Installation,
   manifest: BackupManifest,
 ): boolean {
@@ -17,7 +17,7 @@ export function isUnprotecting(
  * @returns the installation without its recovery key, which it no longer needs
  * @throws any error from `confirm` or `loadRootKey`
  */
-export async function writePlainKeys(
+export async function writePlainRootKeys(
   site: Installation,
   confirm: (effect: string) => Promise<void>,
 ): Promise<Installation> {

@@ -13,7 +13,7 @@ export const EXTERNAL_MONGODB_CA_FILE = 'mongodb-ca.crt';
 export const getExternalUsername = (account: string): string => `colonnade-${account}`;
 
 /** Whether a file in `secrets` holds a password that only the operator can change. */
-export const isExternalMongodbPassword = ({ config }: Installation, name: string): boolean =>
+export const isExternalMongodbPasswordFile = ({ config }: Installation, name: string): boolean =>
   config.mongodb !== undefined && MONGODB_ACCOUNTS.some((account) => name === `mongodb-${account}`);
 
 export function getExternalMongodbLocation(

@@ -3,7 +3,7 @@ import { isService, type Part } from '../parts.ts';
 import type { FileMap } from '../text.ts';
 import { buildHostsFile } from './hosts-file.ts';
 import { buildMongodbFiles } from './mongodb.ts';
-import { buildExchangeFiles, buildNatsFiles } from './nats.ts';
+import { buildExchangeServerFiles, buildNatsFiles } from './nats.ts';
 import { buildMongodbScripts } from './pod-scripts/mongodb.ts';
 import { buildNatsScripts } from './pod-scripts/nats.ts';
 import { buildRedisScripts, buildSentinelScripts } from './pod-scripts/redis.ts';
@@ -13,7 +13,7 @@ import { buildServiceFiles } from './services.ts';
 
 const SERVER_FILE_BUILDERS = {
   nats: buildNatsFiles,
-  exchange: buildExchangeFiles,
+  exchange: buildExchangeServerFiles,
   mongodb: buildMongodbFiles,
   redis: buildRedisFiles,
   sentinel: buildSentinelFiles,

@@ -3,21 +3,21 @@
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import { ensureCaCertificate } from '../certificates.ts';
 import type { DeployConfig } from '../deploy-config.ts';
-import { type Installation, listHosts } from '../installation.ts';
+import { type Installation, listHostsRunningPart } from '../installation.ts';
 import { type FileMap, sha256 } from '../text.ts';
-import { BRIDGE_NAME } from './redis.ts';
+import { REDIS_SENTINEL_SERVICE_NAME } from './redis.ts';
 
-export const GATEWAY = 'gateway';
-export const GATEWAY_DIR = '/secret';
+export const GATEWAY_NAME = 'gateway';
+export const GATEWAY_CONFIG_DIR = '/secret';
 
 const SERVER_BY_ENDPOINT = { bridge: 'redis', exchange: 'exchange' } as const;
 
 const READ_PASSWORD_SCRIPT = `# The Secret may be applied later than the manifests. Meanwhile, the previous pods keep serving.
-until sha256sum ${GATEWAY_DIR}/redis-password | grep -qFf ${GATEWAY_DIR}/redis-password.sha256; do
+until sha256sum ${GATEWAY_CONFIG_DIR}/redis-password | grep -qFf ${GATEWAY_CONFIG_DIR}/redis-password.sha256; do
   echo "Waiting for the Secret that was written with this pod's manifest." >&2
   sleep 5
 done
-export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
+export REDIS_PASSWORD="$(cat ${GATEWAY_CONFIG_DIR}/redis-password)"
 `;
 
 /** An entry under `outside` in colonnade.yaml, with the server behind it. */
@@ -39,7 +39,7 @@ export function listGatewayEndpoints({ config, ports }: Installation): GatewayEn
 
 /** The pods behind an endpoint. Each has a Service of the same name, whose address outlives the pod. */
 export const listBackendPods = (site: Installation, { part }: GatewayEndpoint): string[] =>
-  listHosts(site, part).map((_, index) => `${part}-${index}`);
+  listHostsRunningPart(site, part).map((_, index) => `${part}-${index}`);
 
 export function buildGatewayFiles(site: Installation): FileMap {
   const hasBridge = site.config.outside?.bridge !== undefined;
@@ -77,8 +77,8 @@ frontend probes
 ${hasBridge ? '  http-request return status 503 if { path /started } { nbsrv(primary) eq 0 }\n' : ''}  http-request return status 200
 ${sections.join('')}`,
     start: `${hasBridge ? READ_PASSWORD_SCRIPT : ''}# HAProxy resolves names only once, and the Services may not exist yet.
-until haproxy -c -f ${GATEWAY_DIR}/haproxy.cfg; do sleep 2; done
-exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
+until haproxy -c -f ${GATEWAY_CONFIG_DIR}/haproxy.cfg; do sleep 2; done
+exec haproxy -W -db -f ${GATEWAY_CONFIG_DIR}/haproxy.cfg
 `,
   };
 }
@@ -97,7 +97,7 @@ function renderBridgeBackends(site: Installation, endpoint: GatewayEndpoint): st
   option tcp-check
   tcp-check send "AUTH colonnade-gateway \${REDIS_PASSWORD}\\r\\nEXISTS ${BRIDGE_ALIVE_KEY}\\r\\nROLE\\r\\nQUIT\\r\\n"
   tcp-check expect rstring ${expected}[[:space:]]+.3[[:space:]]+.6[[:space:]]+master
-  default-server check check-ssl verify required ca-file ${GATEWAY_DIR}/ca.crt verifyhost ${BRIDGE_NAME} inter ${interval} rise 1 fall 2
+  default-server check check-ssl verify required ca-file ${GATEWAY_CONFIG_DIR}/ca.crt verifyhost ${REDIS_SENTINEL_SERVICE_NAME} inter ${interval} rise 1 fall 2
 ${renderServerLines(site, endpoint)}`;
   return `  # A load balancer's health check sends nothing, and Redis would log it as a TLS error.
   tcp-request inspect-delay 5s

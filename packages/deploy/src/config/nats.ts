@@ -12,7 +12,7 @@ import {
   getStateDir,
   type Installation,
   listAddresses,
-  listHosts,
+  listHostsRunningPart,
 } from '../installation.ts';
 import { getConfigDir, type NatsPart } from '../parts.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
@@ -20,7 +20,7 @@ import type { FileMap } from '../text.ts';
 
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
-export const DEFAULT_EVENTS_MIB = 1024;
+export const DEFAULT_EVENTS_STREAM_MIB = 1024;
 
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
 const BACKUP_PERMISSIONS = {
@@ -35,9 +35,9 @@ const BACKUP_PERMISSIONS = {
 };
 
 /** The only user in the NATS system account. All it can do is remove a replaced host from the cluster. */
-export const PEERS_USER = 'peers';
+export const PEER_REMOVAL_USER = 'peers';
 export const REMOVE_PEER_SUBJECT = '$JS.API.SERVER.REMOVE';
-const PEERS_PERMISSIONS = { publish: [REMOVE_PEER_SUBJECT], subscribe: [`_INBOX.${PEERS_USER}.>`] };
+const PEERS_PERMISSIONS = { publish: [REMOVE_PEER_SUBJECT], subscribe: [`_INBOX.${PEER_REMOVAL_USER}.>`] };
 
 /** The value of NATS_URL or EXCHANGE_URL. */
 export const buildNatsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
@@ -49,7 +49,7 @@ export const buildNatsUrl = (site: Installation, part: NatsPart = 'nats'): strin
 export function computeNatsCapacityMib({ config }: Installation): number {
   const {
     audit_mib,
-    events_mib = DEFAULT_EVENTS_MIB,
+    events_mib = DEFAULT_EVENTS_STREAM_MIB,
     hook_history_mib,
     shared_files_mib = 0,
   } = config.streams;
@@ -73,8 +73,8 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
     ],
     ...(site.hosts.length > 1 && {
       systemUser: {
-        name: PEERS_USER,
-        publicKey: secrets.nkey(PEERS_USER).publicKey,
+        name: PEER_REMOVAL_USER,
+        publicKey: secrets.nkey(PEER_REMOVAL_USER).publicKey,
         permissions: PEERS_PERMISSIONS,
       },
     }),
@@ -85,7 +85,7 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
 }
 
 /** The files of one nats-server for outside services. */
-export function buildExchangeFiles(site: Installation, host: string): FileMap {
+export function buildExchangeServerFiles(site: Installation, host: string): FileMap {
   const config = `server_name: "${host}"
 port: ${site.ports.exchange}
 jetstream { store_dir: "${getStateDir(site, 'exchange')}", sync_interval: always }
@@ -138,7 +138,7 @@ function renderClusterConfig(site: Installation, part: NatsPart, host: string): 
   const dir = getConfigDir(part);
   const port = site.ports[`${part}Routes`];
   const password = site.secrets.get(`${part}-routes`);
-  const peers = listHosts(site, part).filter((other) => other !== host);
+  const peers = listHostsRunningPart(site, part).filter((other) => other !== host);
   // Otherwise servers advertise each other's IP addresses, which are not in the certificates.
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
   const clientPings = part === 'nats' ? SERVER_PING_CONFIG : EXCHANGE_PING_CONFIG;

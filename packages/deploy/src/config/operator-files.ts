@@ -13,7 +13,7 @@ export const HOOKS_DIR_NAME = 'hooks.d';
 export const DEPLOYED_HOOKS_FILE = 'deployed-hooks';
 
 /** The only hooks that hook-runner ships enabled. */
-export const REFRESH_HOOKS = ['finished', 'failed'].map(
+export const PILLAR_REFRESH_HOOK_PATHS = ['finished', 'failed'].map(
   (outcome) => `policy-generation-${outcome}/50-salt-refresh-pillar`,
 );
 /** This path is relative to the release folder, where every runtime starts its services. */
@@ -53,7 +53,7 @@ export function buildHookInstaller(site: Installation): { files: FileMap; script
   });
   // Install the refresh hook ourselves. hook-runner adds it only to folders that it creates, and `install` would create
   // the folder first.
-  const refreshes = REFRESH_HOOKS.map((name) => path.posix.dirname(name))
+  const refreshes = PILLAR_REFRESH_HOOK_PATHS.map((name) => path.posix.dirname(name))
     .filter((event) => hooks.some(({ name }) => name.startsWith(`${event}/`)))
     .map(
       (event) =>

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
 import { ensureCertificate } from '../certificates.ts';
-import { getPublicHostname, type Installation, listHosts } from '../installation.ts';
+import { getPublicHostname, type Installation, listHostsRunningPart } from '../installation.ts';
 import { getConfigDir } from '../parts.ts';
 import type { FileMap } from '../text.ts';
 import { buildEventRouting } from './proxy-events.ts';
@@ -41,7 +41,7 @@ export function buildProxyFiles(site: Installation, host: string): FileMap {
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
   const mutualTls = `${tls} verify required ca-file ${DIR}/ca.crt`;
-  const hasApi = listHosts(site, 'pillar-api').includes(host);
+  const hasApi = listHostsRunningPart(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
   const renderPeerLine = (other: string, options: string): string => {
     // Otherwise a name that does not resolve keeps the proxy from starting.

@@ -1,9 +1,15 @@
 import { globSync } from 'node:fs';
 import path from 'node:path';
 import { BRIDGE_ALIVE_KEY, buildMergerAclRules, LIMITS } from '@colonnade/contracts';
-import { getExtraRedisSettings } from '@colonnade/embedded/servers';
+import { getValkeyCommandLogSettings } from '@colonnade/embedded/servers';
 import { ensureCertificate } from '../certificates.ts';
-import { getImage, getStateDir, type Installation, type Instance, listHosts } from '../installation.ts';
+import {
+  getImage,
+  getStateDir,
+  type Installation,
+  type Instance,
+  listHostsRunningPart,
+} from '../installation.ts';
 import { getConfigDir, SERVER_PROGRAMS } from '../parts.ts';
 import type { SecretsFolder } from '../secrets.ts';
 import { type FileMap, sha256 } from '../text.ts';
@@ -12,7 +18,7 @@ import { type FileMap, sha256 } from '../text.ts';
  * The name that the Sentinels use for Redis. It is in every Redis and Sentinel certificate, because Salt checks only
  * one name.
  */
-export const BRIDGE_NAME = 'colonnade-bridge';
+export const REDIS_SENTINEL_SERVICE_NAME = 'colonnade-bridge';
 
 const FAILOVER_ACL =
   '+multi +exec +slaveof +replicaof +failover +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
@@ -31,7 +37,7 @@ export const listMasterIds = (secrets: SecretsFolder): string[] =>
 /** The certificate that a Redis or Sentinel server presents to the masters. */
 export const getBridgeCertificateSpec = ({ part, host }: Instance) => ({
   name: `${part}-${host}`,
-  hosts: [host, BRIDGE_NAME],
+  hosts: [host, REDIS_SENTINEL_SERVICE_NAME],
 });
 
 function buildTlsFiles({ secrets }: Installation, instance: Instance): FileMap {
@@ -59,7 +65,7 @@ export function buildRedisAclLines({ secrets, config }: Installation): string[] 
  */
 export function buildRedisFiles(site: Installation, host: string): FileMap {
   const server = site.config.image ? getImage(site, 'redis') : site.facts.get(host)?.redisVersion;
-  const extraSettings = getExtraRedisSettings(server ?? '');
+  const extraSettings = getValkeyCommandLogSettings(server ?? '');
   return {
     ...buildTlsFiles(site, { part: 'redis', host }),
     'users.acl': `${buildRedisAclLines(site).join('\n')}\n`,
@@ -89,7 +95,7 @@ ${extraSettings.map((line) => `${line}\n`).join('')}`,
 
 /** @param roleScript lines that may change `$role` */
 export function buildRedisStartScript(site: Installation, host: string, roleScript = ''): string {
-  const [firstHost] = listHosts(site, 'redis');
+  const [firstHost] = listHostsRunningPart(site, 'redis');
   return `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
 cd ${getStateDir(site, 'redis')}
 role='${host === firstHost ? '' : `replicaof ${firstHost} ${site.ports.redis}`}'
@@ -114,15 +120,15 @@ sentinel announce-hostnames yes
 sentinel announce-ip ${host}
 sentinel sentinel-user colonnade-sentinel
 sentinel sentinel-pass ${password}
-sentinel monitor ${BRIDGE_NAME} ${listHosts(site, 'redis')[0]} ${site.ports.redis} 2
-${listHosts(site, 'redis')
+sentinel monitor ${REDIS_SENTINEL_SERVICE_NAME} ${listHostsRunningPart(site, 'redis')[0]} ${site.ports.redis} 2
+${listHostsRunningPart(site, 'redis')
   .slice(1)
-  .map((replica) => `sentinel known-replica ${BRIDGE_NAME} ${replica} ${site.ports.redis}`)
+  .map((replica) => `sentinel known-replica ${REDIS_SENTINEL_SERVICE_NAME} ${replica} ${site.ports.redis}`)
   .join('\n')}
-sentinel auth-user ${BRIDGE_NAME} colonnade-sentinel
-sentinel auth-pass ${BRIDGE_NAME} ${site.secrets.get('redis-sentinel')}
-sentinel down-after-milliseconds ${BRIDGE_NAME} 3000
-sentinel failover-timeout ${BRIDGE_NAME} 10000
+sentinel auth-user ${REDIS_SENTINEL_SERVICE_NAME} colonnade-sentinel
+sentinel auth-pass ${REDIS_SENTINEL_SERVICE_NAME} ${site.secrets.get('redis-sentinel')}
+sentinel down-after-milliseconds ${REDIS_SENTINEL_SERVICE_NAME} 3000
+sentinel failover-timeout ${REDIS_SENTINEL_SERVICE_NAME} 10000
 `,
     start: `# A Sentinel keeps what it learns in its file, so only a changed configuration replaces that file.
 cd ${getStateDir(site, 'sentinel')}

@@ -7,7 +7,7 @@ import {
   listRootKeysInUse,
   type RootKeyName,
 } from '../root-key/keys.ts';
-import { RECIPES_DIR } from '../root-key/programs.ts';
+import { PROTECTOR_RECIPES_DIR } from '../root-key/programs.ts';
 import { type FileMap, shellQuote } from '../text.ts';
 
 /**
@@ -52,7 +52,7 @@ function buildDecryptCommand(site: Installation, name: RootKeyName): string {
   if (unwrap === undefined)
     return `${REPORT_TPM_FAILURE_SCRIPT}; cat "$CREDENTIALS_DIRECTORY/${getTpmFileName(site, name)}"`;
   // Every runtime starts a service in the folder of its release.
-  return `base64 -d ${getConfigDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES_DIR}" sh -c ${shellQuote(unwrap)}`;
+  return `base64 -d ${getConfigDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${PROTECTOR_RECIPES_DIR}" sh -c ${shellQuote(unwrap)}`;
 }
 
 /**

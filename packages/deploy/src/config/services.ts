@@ -8,7 +8,7 @@ import {
   type Installation,
   isBootstrapTokenRetired,
   listAddresses,
-  listHosts,
+  listHostsRunningPart,
   usesSqlite,
 } from '../installation.ts';
 import { DEFAULT_PORTS, getConfigDir, type Service } from '../parts.ts';
@@ -46,7 +46,7 @@ export function buildServiceFiles(
   overrideScript?: string,
 ): FileMap {
   const isPod = site.config.kubernetes !== undefined;
-  const isFirst = isPod || listHosts(site, service)[0] === host;
+  const isFirst = isPod || listHostsRunningPart(site, service)[0] === host;
   const dir = getConfigDir(service);
   const operatorSettings = { ...site.config.settings.all, ...site.config.settings[service] };
   const fixedSettings: Settings = {
@@ -119,7 +119,9 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         HOOKS_DIR: `${state}/${HOOKS_DIR_NAME}`,
         HOOKS_STATE_DIR: `${state}/state`,
         HOOKS_HISTORY_COPY: 'true',
-        ...(listHosts(site, service).length > 1 && { HOOKS_FAILOVER: isFirst ? 'first' : 'standby' }),
+        ...(listHostsRunningPart(site, service).length > 1 && {
+          HOOKS_FAILOVER: isFirst ? 'first' : 'standby',
+        }),
       };
     case 'crypto-kms':
       return {
@@ -160,7 +162,7 @@ function buildExchangeSettings(site: Installation): Settings {
     EXCHANGE_URL: buildNatsUrl(site, 'exchange'),
     EXCHANGE_KEY_FILE: { text: site.secrets.get('exchange-key') },
     EXCHANGE_CA_FILE: { text: ensureCaCertificate(site.secrets) },
-    EXCHANGE_REPLICAS: String(listHosts(site, 'exchange').length),
+    EXCHANGE_REPLICAS: String(listHostsRunningPart(site, 'exchange').length),
   };
 }
 

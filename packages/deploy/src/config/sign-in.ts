@@ -1,4 +1,4 @@
-import { DOCTOR_RULE, type SignInSettings } from '@colonnade/contracts';
+import { DOCTOR_RULE_NAME, type SignInSettings } from '@colonnade/contracts';
 import { buildKeySignInRule, derivePublicKey } from '@colonnade/identity';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import type { Service } from '../parts.ts';
@@ -8,14 +8,14 @@ import type { SecretsFolder } from '../secrets.ts';
 export const CLIENT_SECRET_FILE = 'oidc-client-secret';
 
 /** The key in `secrets` that `doctor` uses to sign in as an auditor once the bootstrap token is retired. */
-export const DOCTOR_KEY = 'doctor-key';
+export const DOCTOR_KEY_FILE = 'doctor-key';
 const DOCTOR_TOKEN_TTL_S = 900;
 
 /**
  * Creates the key if it is missing.
  * @throws any error from `SecretsFolder.get`
  */
-export const ensureDoctorKey = (secrets: SecretsFolder): Buffer => Buffer.from(secrets.get(DOCTOR_KEY));
+export const ensureDoctorKey = (secrets: SecretsFolder): Buffer => Buffer.from(secrets.get(DOCTOR_KEY_FILE));
 
 /** The files for `sign_in`, keyed by setting. Both services verify a sign-in, but only pillar-api redeems its code. */
 export function buildSignInSettings(site: Installation, service: Service): Record<string, { text: string }> {
@@ -27,7 +27,7 @@ export function buildSignInSettings(site: Installation, service: Service): Recor
     ci: [
       ...signInConfig.ci,
       buildKeySignInRule(
-        DOCTOR_RULE,
+        DOCTOR_RULE_NAME,
         derivePublicKey(ensureDoctorKey(secrets)),
         'auditor',
         DOCTOR_TOKEN_TTL_S,
@@ -52,7 +52,7 @@ export function parseSignInFile(text = ''): Partial<SignInSettings> {
 }
 
 /** Returns the settings in a host's `sign-in` file only if they retire the bootstrap token. */
-export function parseSignInFileIfRetired(text?: string): Partial<SignInSettings> | undefined {
+export function parseSignInIfBootstrapRetired(text?: string): Partial<SignInSettings> | undefined {
   const settings = parseSignInFile(text);
   return settings.retire_bootstrap_token === true ? settings : undefined;
 }

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Installation, listHosts } from '../installation.ts';
+import { type Installation, listHostsRunningPart } from '../installation.ts';
 import type { InstalledInstance } from './installed.ts';
 
 /**
@@ -7,8 +7,11 @@ import type { InstalledInstance } from './installed.ts';
  * and only the first has anchors.
  * @throws ColonnadeError `misconfigured` if a host would continue its log in the other role
  */
-export function assertAuditRolesUnchanged(site: Installation, installed: readonly InstalledInstance[]): void {
-  const desiredHosts = listHosts(site, 'audit-sink');
+export function assertAuditLogHostsNotSwapped(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): void {
+  const desiredHosts = listHostsRunningPart(site, 'audit-sink');
   for (const { host, files } of installed.filter(({ part }) => part === 'audit-sink')) {
     const isCopy = files.start?.includes("AUDIT_LOG_COPY='true'");
     if (desiredHosts[isCopy ? 0 : 1] !== host) continue;

@@ -4,7 +4,7 @@ import type { DoctorFinding } from '../doctor-finding.ts';
 import { getStateDir, type Installation, type Instance, listPartsOnHost } from '../installation.ts';
 import { getConfigDir, type Part } from '../parts.ts';
 import { getErrorMessage } from '../text.ts';
-import { getRuntime } from './install.ts';
+import { getHostRuntime } from './install.ts';
 import { runOnHost, startOnHost } from './shell.ts';
 
 /** A full disk often has a little space, because processes keep deleting their unfinished files. */
@@ -53,7 +53,7 @@ async function findFullestDir(site: Installation, host: string, parts: readonly 
 /** @throws Error if any account but the part's own can read its secrets or state */
 export async function checkFilePermissions(site: Installation, host: string): Promise<string> {
   const findCommands = listPartsOnHost(site, host).map((part) => {
-    const [user] = getRuntime(site, host).owner(part).split(':');
+    const [user] = getHostRuntime(site, host).owner(part).split(':');
     return `find -H ${getConfigDir(part)}/* ${getStateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
   });
   const exposedPaths = await runOnHost(site, host, findCommands.join('\n'));
@@ -62,12 +62,15 @@ export async function checkFilePermissions(site: Installation, host: string): Pr
 }
 
 /** systemd units forbid swap, but Docker can do that only for a container with a memory limit. */
-export async function checkSwap(site: Installation, host: string): Promise<DoctorFinding[]> {
+export async function checkSecretsExposedToSwap(site: Installation, host: string): Promise<DoctorFinding[]> {
   if (!site.config.image) return [];
   const check = `swap on ${host}`;
   try {
     return [
-      { check, ...evaluateSwap(await runOnHost(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')) },
+      {
+        check,
+        ...evaluateSwapExposure(await runOnHost(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')),
+      },
     ];
   } catch (error) {
     return [{ check, ok: false, detail: getErrorMessage(error) }];
@@ -75,7 +78,7 @@ export async function checkSwap(site: Installation, host: string): Promise<Docto
 }
 
 /** @param swaps the contents of /proc/swaps. zram devices do not count, because they are in memory */
-export function evaluateSwap(swaps: string): Omit<DoctorFinding, 'check'> {
+export function evaluateSwapExposure(swaps: string): Omit<DoctorFinding, 'check'> {
   const onDisk = swaps.match(/^\/(?!dev\/zram)\S+/gmu);
   if (onDisk === null) return { ok: true, detail: 'none on disk' };
   const detail = `containers can swap decrypted secrets to ${onDisk.join(', ')}: turn swap off, unless it is encrypted`;

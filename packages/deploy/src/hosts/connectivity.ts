@@ -9,7 +9,7 @@ const CHECK_NAME = 'paths between hosts';
 const CONNECT_TIMEOUT_S = 5;
 
 /** Has every host connect to every proxy, which all hosts run. */
-export async function checkConnectivity(site: Installation): Promise<DoctorFinding[]> {
+export async function checkHostToHostConnectivity(site: Installation): Promise<DoctorFinding[]> {
   const hosts = filterReachable(site, site.hosts);
   if (hosts.length < 2) return [];
   const connect = `timeout ${CONNECT_TIMEOUT_S} bash -c ': </dev/tcp/$0/${site.ports.proxyPeers}' $host 2>/dev/null`;

@@ -1,13 +1,13 @@
 import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
-import { isExternalMongodbPassword } from '../config/external-mongodb.ts';
+import { isExternalMongodbPasswordFile } from '../config/external-mongodb.ts';
 import { extractCredentials } from '../credentials.ts';
 import { filterReachable, type Installation, isBootstrapTokenRetired, isStateless } from '../installation.ts';
-import { CONFIG_ROOT, PARTS, SERVERS, STATE_ROOT } from '../parts.ts';
+import { CONFIG_ROOT, PARTS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { isRootKeyFile } from '../root-key/keys.ts';
 import { getErrorMessage } from '../text.ts';
 import { buildStopAllScript } from './install.ts';
 import type { InstalledInstance } from './installed.ts';
-import { isOwnMarker, MARKER_FILE } from './prepare.ts';
+import { INSTALLATION_MARKER_FILE, isOwnInstallationMarker } from './prepare.ts';
 import { CODE_ROOT } from './release.ts';
 import { runOnHost } from './shell.ts';
 
@@ -29,7 +29,7 @@ export async function dropHost(
   } catch (error) {
     const renewals = listSharedSecrets(host, installed)
       .filter((name) => !(isBootstrapTokenRetired(site) && name === 'admin-token'))
-      .filter((name) => !isExternalMongodbPassword(site, name))
+      .filter((name) => !isExternalMongodbPasswordFile(site, name))
       .map((name) => `--renew ${name}`);
     const passwordAdvice = site.config.mongodb
       ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
@@ -37,19 +37,19 @@ export async function dropHost(
     const tokenAdvice = renewals.includes('--renew admin-token')
       ? ' Then delete the old admin token with "colonnade token delete".'
       : '';
-    const keyAdvice = wasServerHost(host, installed)
+    const keyAdvice = wasNatsClusterMember(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
       : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
     return `${host} was not wiped, and may still be running (${getErrorMessage(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${tokenAdvice}${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
   } finally {
-    for (const owner of [...SERVERS, 'proxy', 'route', 'exchange-route'])
+    for (const owner of [...THIRD_PARTY_SERVERS, 'proxy', 'route', 'exchange-route'])
       for (const extension of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${extension}`);
   }
 }
 
 async function wipe(site: Installation, host: string): Promise<void> {
-  const marker = await runOnHost(site, host, `cat ${MARKER_FILE} 2>/dev/null || true`);
-  if (!isOwnMarker(site, marker))
+  const marker = await runOnHost(site, host, `cat ${INSTALLATION_MARKER_FILE} 2>/dev/null || true`);
+  if (!isOwnInstallationMarker(site, marker))
     return site.print(`${host}: nothing from this installation was found there`);
   // The same machine may still be listed under another name.
   const identify = (target: string) =>
@@ -70,12 +70,12 @@ async function wipe(site: Installation, host: string): Promise<void> {
 }
 
 /** Whether the installed NATS servers list this host as a cluster member. */
-export const wasServerHost = (host: string, installed: readonly InstalledInstance[]): boolean =>
+export const wasNatsClusterMember = (host: string, installed: readonly InstalledInstance[]): boolean =>
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 
 /** Lists the secrets on a host that grant access to other hosts and that `--renew` can replace. */
 function listSharedSecrets(host: string, installed: readonly InstalledInstance[]): string[] {
-  const isServer = wasServerHost(host, installed);
+  const isServer = wasNatsClusterMember(host, installed);
   const secretNames = installed
     .filter(({ part }) => isServer || isStateless(part))
     .flatMap((instance) => extractCredentials(instance, instance.files))

@@ -4,12 +4,12 @@ import { ColonnadeError } from '@colonnade/contracts';
 import {
   HOOKS_DIR_NAME,
   type OperatorFile,
+  PILLAR_REFRESH_HOOK_PATHS,
   parseInstalledHooks,
-  REFRESH_HOOKS,
   readTextFiles,
 } from '../config/operator-files.ts';
 import type { DoctorFinding } from '../doctor-finding.ts';
-import { filterReachable, getStateDir, type Installation, listHosts } from '../installation.ts';
+import { filterReachable, getStateDir, type Installation, listHostsRunningPart } from '../installation.ts';
 import { sha256 } from '../text.ts';
 import { type InstalledInstance, readInstalledInstances } from './installed.ts';
 import { runOnHost } from './shell.ts';
@@ -22,7 +22,9 @@ const DISABLED = /(?:[._]disabled?|~|\.bak|\.orig)$/iu;
 /** The text of the refresh hook depends on the release that first ran on a host, so only its presence counts. */
 function toHookHashes(executables: readonly { name: string; hash: string }[]): HookHashes {
   const enabled = executables.filter(({ name }) => !DISABLED.test(name));
-  return new Map(enabled.map(({ name, hash }) => [name, REFRESH_HOOKS.includes(name) ? '' : hash]));
+  return new Map(
+    enabled.map(({ name, hash }) => [name, PILLAR_REFRESH_HOOK_PATHS.includes(name) ? '' : hash]),
+  );
 }
 
 async function readHooks(site: Installation, host: string): Promise<HookHashes> {
@@ -37,7 +39,7 @@ const diffHooks = (a: HookHashes, b: HookHashes) =>
 
 /** The hooks that a new runner would have after receiving these files. */
 function computeEnabledHooks(files: readonly OperatorFile[]): HookHashes {
-  const shipped = REFRESH_HOOKS.filter((name) => !files.some((file) => file.name === name));
+  const shipped = PILLAR_REFRESH_HOOK_PATHS.filter((name) => !files.some((file) => file.name === name));
   return toHookHashes([
     ...shipped.map((name) => ({ name, hash: '' })),
     ...files.filter(({ mode }) => mode === '700').map(({ name, text }) => ({ name, hash: sha256(text) })),
@@ -49,12 +51,12 @@ function computeEnabledHooks(files: readonly OperatorFile[]): HookHashes {
  * @throws ColonnadeError `misconfigured` if it would lack hooks that were changed by hand, or if two runners could lead
  * at once
  */
-export async function checkNewRunners(
+export async function assertNewRunnersCanTakeOver(
   site: Installation,
   installed: readonly InstalledInstance[],
 ): Promise<void> {
   const runners = installed.filter(({ part }) => part === 'hook-runner');
-  const desiredHosts = listHosts(site, 'hook-runner');
+  const desiredHosts = listHostsRunningPart(site, 'hook-runner');
   const addedHosts = filterReachable(site, desiredHosts).filter(
     (host) => !runners.some((runner) => runner.host === host),
   );
@@ -84,11 +86,14 @@ export async function checkNewRunners(
 }
 
 /** @throws Error if the runners on these hosts have different hooks */
-export async function checkHooksMatch(site: Installation, hosts: readonly string[]): Promise<string> {
+export async function checkHooksMatchAcrossHosts(
+  site: Installation,
+  hosts: readonly string[],
+): Promise<string> {
   const [first = new Map(), ...others] = await Promise.all(hosts.map((host) => readHooks(site, host)));
   const names = new Set(others.flatMap((other) => diffHooks(first, other)));
   if (names.size === 0) return `the same on ${hosts.join(', ')}`;
-  const remedy = adviseOnHooks(site, await readInstalledInstances(site, hosts));
+  const remedy = adviseOnMismatchedHooks(site, await readInstalledInstances(site, hosts));
   throw new Error(`these hooks differ between ${hosts.join(' and ')}: ${[...names].join(', ')}. ${remedy}`);
 }
 
@@ -96,7 +101,7 @@ export async function checkHooksMatch(site: Installation, hosts: readonly string
  * Suggests how to fix runners whose hooks differ, either because one missed an `apply` or because someone edited the
  * hooks by hand.
  */
-export function adviseOnHooks(site: Installation, installed: readonly InstalledInstance[]): string {
+export function adviseOnMismatchedHooks(site: Installation, installed: readonly InstalledInstance[]): string {
   const desiredHooks = computeEnabledHooks(readTextFiles(path.join(site.dir, HOOKS_DIR_NAME)));
   const outdated = installed
     .filter(({ part }) => part === 'hook-runner')
@@ -111,8 +116,8 @@ export function adviseOnHooks(site: Installation, installed: readonly InstalledI
 }
 
 /** Warns if a cluster's hooks depend on a single host. */
-export function checkStandbys(site: Installation): DoctorFinding[] {
-  const [primary, standby] = listHosts(site, 'hook-runner');
+export function checkMissingStandbyRunner(site: Installation): DoctorFinding[] {
+  const [primary, standby] = listHostsRunningPart(site, 'hook-runner');
   if (!site.isCluster || standby !== undefined) return [];
   const detail = `none, so hooks, refreshes and served generations stop if ${primary} fails: add "instances: {hook-runner: 2}" to colonnade.yaml`;
   return [{ check: 'standby hook-runner', ok: true, warning: true, detail }];

@@ -5,15 +5,15 @@ import { TPM_DIR } from '../config/root-key.ts';
 import { getInstanceName, getStateDir, type Installation, type Instance } from '../installation.ts';
 import { CONFIG_ROOT, getConfigDir, isNats, PARTS, type Part } from '../parts.ts';
 import { createComposeRuntime } from '../runtimes/compose.ts';
-import { type HostRuntime, TRIAL_DIR } from '../runtimes/runtime.ts';
-import { createSystemdRuntime, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
+import { type HostRuntime, TRIAL_RUN_DIR } from '../runtimes/runtime.ts';
+import { createSystemdRuntime, TPM_CHECK_UNIT_FILE } from '../runtimes/systemd.ts';
 import { computeDigest, condenseLog, type FileMap, getErrorMessage, sha256 } from '../text.ts';
 import type { InstalledInstance } from './installed.ts';
-import type { Release } from './release.ts';
+import type { ReleaseLocation } from './release.ts';
 import { runOnHost } from './shell.ts';
 
 /** For each process, the digest of the files that it was last started with. */
-export const STARTED_DIR = `${CONFIG_ROOT}/started`;
+export const STARTED_DIGESTS_DIR = `${CONFIG_ROOT}/started`;
 
 const CERTIFICATE_FILES = ['tls.crt', 'tls.key', 'tls.pem', 'route.crt', 'route.key'];
 /** The files that a running server can take over. A restart would trigger leader elections or weaken a quorum. */
@@ -27,24 +27,24 @@ const RELOADABLE_FILES: Partial<Record<Part, readonly string[]>> = {
 
 /** These are shell patterns, so that they also match the extra processes. */
 const STOP_ORDER = PARTS.toReversed()
-  .map((part) => `${STARTED_DIR}/${part}*`)
+  .map((part) => `${STARTED_DIGESTS_DIR}/${part}*`)
   .join(' ');
 
-export const getRuntime = (site: Installation, host: string): HostRuntime =>
+export const getHostRuntime = (site: Installation, host: string): HostRuntime =>
   site.config.image ? createComposeRuntime(site, host) : createSystemdRuntime(site, host);
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
  * @param current the installed process. `canReload` is set if only its certificate or its users' permissions differ
  */
-export function computeDesiredState(
+export function computeDesiredInstanceState(
   site: Installation,
   instance: Instance,
-  release: Pick<Release, 'folder'>,
+  release: Pick<ReleaseLocation, 'folder'>,
   current?: Pick<InstalledInstance, 'files' | 'started'>,
 ) {
   const { part, host } = instance;
-  const runtime = getRuntime(site, host);
+  const runtime = getHostRuntime(site, host);
   const files = buildInstanceFiles(site, instance);
   const units = runtime.files(instance, release.folder);
   // Redis users are updated without a restart.
@@ -63,7 +63,7 @@ export function computeDesiredState(
   return { files, units, digest: digestWith({}), canReload };
 }
 
-export type DesiredState = ReturnType<typeof computeDesiredState>;
+export type DesiredInstanceState = ReturnType<typeof computeDesiredInstanceState>;
 
 /**
  * Writes a process's files and starts it. A running process restarts only if its files changed.
@@ -73,55 +73,61 @@ export type DesiredState = ReturnType<typeof computeDesiredState>;
 export function installInstance(
   site: Installation,
   instance: Instance,
-  desired: DesiredState,
+  desired: DesiredInstanceState,
   beforeRestart = '',
 ): Promise<boolean> {
-  const restartScript = getRuntime(site, instance.host).restart(getInstanceName(instance));
-  return writeDesiredState(site, instance, desired, [
+  const restartScript = getHostRuntime(site, instance.host).restart(getInstanceName(instance));
+  return writeDesiredInstanceState(site, instance, desired, [
     beforeRestart,
     restartScript,
-    buildRecordStartScript(instance, desired),
+    buildRecordDigestScript(instance, desired),
   ]);
 }
 
 /**
  * Writes a process's files. If they changed, this runs `onChange`, and the process counts as outdated until
- * `buildRecordStartScript`. Otherwise it only starts the process.
+ * `buildRecordDigestScript`. Otherwise it only starts the process.
  * @returns whether they changed
  */
-export async function writeDesiredState(
+export async function writeDesiredInstanceState(
   site: Installation,
   instance: Instance,
-  { files, units, digest: desiredDigest }: DesiredState,
+  { files, units, digest: desiredDigest }: DesiredInstanceState,
   onChange: readonly string[],
 ): Promise<boolean> {
   const { part, host } = instance;
-  const runtime = getRuntime(site, host);
+  const runtime = getHostRuntime(site, host);
   const name = getInstanceName(instance);
   const script = `${buildWriteUnitsScript(units)}
 ${runtime.load(part)}
-mkdir -p ${STARTED_DIR}
+mkdir -p ${STARTED_DIGESTS_DIR}
 ${buildWriteConfigScript(runtime, part, files)}
 for old in ${getConfigDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
 ${buildStateDirScript(site, runtime, part)}
-[ -e ${STARTED_DIR}/${part} ] || chown -hR ${runtime.owner(part)} ${getStateDir(site, part)}
-if [ "$(cat ${STARTED_DIR}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
-: >${STARTED_DIR}/${name}
+[ -e ${STARTED_DIGESTS_DIR}/${part} ] || chown -hR ${runtime.owner(part)} ${getStateDir(site, part)}
+if [ "$(cat ${STARTED_DIGESTS_DIR}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
+: >${STARTED_DIGESTS_DIR}/${name}
 ${onChange.join('\n')}
 echo changed`;
   return (await runPrivately(site, host, script)).endsWith('changed');
 }
 
 /** Returns a script that records which files a process is running with. */
-export const buildRecordStartScript = (instance: Instance, { digest: desiredDigest }: DesiredState): string =>
-  `echo ${desiredDigest} >${STARTED_DIR}/${getInstanceName(instance)}`;
+export const buildRecordDigestScript = (
+  instance: Instance,
+  { digest: desiredDigest }: DesiredInstanceState,
+): string => `echo ${desiredDigest} >${STARTED_DIGESTS_DIR}/${getInstanceName(instance)}`;
 
 export async function restartInstance(site: Installation, instance: Instance): Promise<void> {
-  await runOnHost(site, instance.host, getRuntime(site, instance.host).restart(getInstanceName(instance)));
+  await runOnHost(
+    site,
+    instance.host,
+    getHostRuntime(site, instance.host).restart(getInstanceName(instance)),
+  );
 }
 
 export async function isRunning(site: Installation, instance: Instance): Promise<boolean> {
-  const test = getRuntime(site, instance.host).isRunning(getInstanceName(instance));
+  const test = getHostRuntime(site, instance.host).isRunning(getInstanceName(instance));
   return (await runOnHost(site, instance.host, `if ${test}; then echo yes; fi`)) === 'yes';
 }
 
@@ -131,25 +137,25 @@ export async function isRunning(site: Installation, instance: Instance): Promise
  * @returns the script's standard output
  * @throws ColonnadeError `unavailable` with the tail of its standard error
  */
-export function runTrial(
+export function runTrialStartScript(
   site: Installation,
   { part, host }: Instance,
-  release: Release,
+  release: ReleaseLocation,
   files: FileMap,
 ): Promise<string> {
-  const runtime = getRuntime(site, host);
+  const runtime = getHostRuntime(site, host);
   const trial = runtime.trial(part, release.folder);
   // Remove the state folder afterward, or a restore would think that the host has data.
   const script = `clean() {
-  rm -rf ${TRIAL_DIR} ${Object.keys(trial.files).join(' ')}
-  [ -e ${STARTED_DIR}/${part} ] || rmdir --ignore-fail-on-non-empty ${getStateDir(site, part)}
+  rm -rf ${TRIAL_RUN_DIR} ${Object.keys(trial.files).join(' ')}
+  [ -e ${STARTED_DIGESTS_DIR}/${part} ] || rmdir --ignore-fail-on-non-empty ${getStateDir(site, part)}
 }
-rm -rf ${TRIAL_DIR}; mkdir -p ${getConfigDir(part)}
+rm -rf ${TRIAL_RUN_DIR}; mkdir -p ${getConfigDir(part)}
 ${buildWriteUnitsScript(trial.files)}
 ${trial.load}
 ${buildStateDirScript(site, runtime, part)}
 trap clean EXIT
-${buildWriteConfigScript(runtime, part, files, `${TRIAL_DIR}/config`)}
+${buildWriteConfigScript(runtime, part, files, `${TRIAL_RUN_DIR}/config`)}
 ${trial.run}`;
   return runPrivately(site, host, script);
 }
@@ -159,12 +165,12 @@ export async function uninstallInstance(site: Installation, instance: Instance):
   const { part, host } = instance;
   const name = getInstanceName(instance);
   const pathsToDelete = [
-    ...(part === 'crypto-kms' ? [getStateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
-    `${STARTED_DIR}/${name}`,
+    ...(part === 'crypto-kms' ? [getStateDir(site, part), TPM_DIR, TPM_CHECK_UNIT_FILE] : []),
+    `${STARTED_DIGESTS_DIR}/${name}`,
   ];
   // The part's files stay for as long as another of its processes uses them.
-  const script = `${getRuntime(site, host).remove(name)}
-ls ${STARTED_DIR} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${getConfigDir(part)}
+  const script = `${getHostRuntime(site, host).remove(name)}
+ls ${STARTED_DIGESTS_DIR} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${getConfigDir(part)}
 rm -rf ${pathsToDelete.join(' ')}`;
   await runOnHost(site, host, script);
 }
@@ -172,14 +178,16 @@ rm -rf ${pathsToDelete.join(' ')}`;
 /** A script that permanently stops everything that is installed on a host, the servers last. */
 export const buildStopAllScript = (site: Installation, host: string): string =>
   `for file in ${STOP_ORDER}; do
-  name=\${file##*/}; [ ! -e $file ] || ${getRuntime(site, host).remove('$name')}
+  name=\${file##*/}; [ ! -e $file ] || ${getHostRuntime(site, host).remove('$name')}
 done`;
 
 /** Returns the end of a process's log as one line, or the reason that it cannot be read. */
-export async function readLog(site: Installation, instance: Instance): Promise<string> {
+export async function readInstanceLogTail(site: Installation, instance: Instance): Promise<string> {
   const { host } = instance;
   return condenseLog(
-    await runOnHost(site, host, getRuntime(site, host).log(getInstanceName(instance))).catch(getErrorMessage),
+    await runOnHost(site, host, getHostRuntime(site, host).log(getInstanceName(instance))).catch(
+      getErrorMessage,
+    ),
   );
 }
 
@@ -189,7 +197,7 @@ export async function replaceFiles(
   { part, host }: Instance,
   files: FileMap,
 ): Promise<void> {
-  await runPrivately(site, host, buildWriteConfigScript(getRuntime(site, host), part, files));
+  await runPrivately(site, host, buildWriteConfigScript(getHostRuntime(site, host), part, files));
 }
 
 /** The braces make the shell read the whole script before it runs any of it. */

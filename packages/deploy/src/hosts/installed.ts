@@ -62,7 +62,7 @@ for file in */*; do [ ! -f "$file" ] || { printf '%s/' "$file"; base64 -w 0 "$fi
 }
 
 /** The hosts listed in the installed proxies' configuration. */
-export function listKnownHosts(installed: readonly InstalledInstance[]): string[] {
+export function listProxyPeerHosts(installed: readonly InstalledInstance[]): string[] {
   const peers = installed.flatMap(
     ({ files }) => files['haproxy.cfg']?.match(/(?<=^ {2}server )\S+(?= \S+ backup )/gmu) ?? [],
   );
@@ -71,4 +71,4 @@ export function listKnownHosts(installed: readonly InstalledInstance[]): string[
 
 /** The known hosts that are no longer in colonnade.yaml. */
 export const listDroppedHosts = (site: Installation, installed: readonly InstalledInstance[]): string[] =>
-  listKnownHosts(installed).filter((host) => !site.hosts.includes(host));
+  listProxyPeerHosts(installed).filter((host) => !site.hosts.includes(host));

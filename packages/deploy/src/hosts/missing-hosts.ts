@@ -1,7 +1,7 @@
 // Lets a command work without a host that is down, and without waiting for it at every step.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { filterReachable, type Installation, listHostsRunningPart } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
 import { runOnHost } from './shell.ts';
 
@@ -14,7 +14,7 @@ const UNREACHABLE_PATTERN =
   /timed out|Connection refused|No route to host|Network is unreachable|Host is down|Could not resolve/u;
 
 /** Finds the hosts on which neither the proxy nor SSH answers, along with ssh's error for each. */
-export async function findMissingHosts(site: Installation): Promise<Map<string, string>> {
+export async function findUnreachableHosts(site: Installation): Promise<Map<string, string>> {
   const results = await Promise.all(
     site.hosts.map(async (host) => [host, await findUnreachableReason(site, host)] as const),
   );
@@ -25,10 +25,10 @@ export async function findMissingHosts(site: Installation): Promise<Map<string, 
  * Records the unreachable hosts in `site.missing`. If the servers have lost their majority, nothing is recorded, and
  * the command fails at its first step.
  */
-export async function recordMissingHosts(site: Installation): Promise<void> {
+export async function recordUnreachableHosts(site: Installation): Promise<void> {
   if (!site.isCluster) return;
-  const missing = await findMissingHosts(site);
-  if (listHosts(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
+  const missing = await findUnreachableHosts(site);
+  if (listHostsRunningPart(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
   for (const [host, reason] of missing) {
     site.missing.set(host, reason);
     site.print(`warning: ${host} is unreachable (${reason})`);
@@ -36,7 +36,7 @@ export async function recordMissingHosts(site: Installation): Promise<void> {
 }
 
 /** Returns follow-up instructions for the hosts that a command skipped. */
-export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
+export const adviseOnUnreachableHosts = ({ missing }: Installation): string[] =>
   [...missing.keys()].map(
     (host) => `${host} was skipped. Run "colonnade deploy apply" as soon as it is back or replaced.`,
   );

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
-import { HEARTBEAT_TIMEOUT_S } from '../backup/manifest.ts';
+import { PAUSE_HEARTBEAT_TIMEOUT_S } from '../backup/manifest.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -9,7 +9,7 @@ import {
   listInstances,
 } from '../installation.ts';
 import { CONFIG_ROOT, type Part } from '../parts.ts';
-import { getRuntime } from './install.ts';
+import { getHostRuntime } from './install.ts';
 import { startOnHost } from './shell.ts';
 
 const HEARTBEAT_INTERVAL_MS = 10_000;
@@ -32,13 +32,13 @@ export async function pauseParts(site: Installation, parts: readonly Part[]): Pr
 async function pauseInstance(site: Installation, instance: Instance): Promise<AsyncDisposable> {
   const name = getInstanceName(instance);
   const host = instance.host;
-  const runtime = getRuntime(site, host);
+  const runtime = getHostRuntime(site, host);
   const lock = `${CONFIG_ROOT}/${name}.paused`;
   const script = `exec 9>${lock}
 flock -n 9 || { echo 'another backup is running' >&2; exit 1; }
 trap '' HUP PIPE; trap '${runtime.start(name)} >/dev/null 2>&1; rm -f ${lock}' EXIT
 ${runtime.stop(name)} >&2; echo stopped
-while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
+while timeout ${PAUSE_HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
   const { input, output, ended } = startOnHost(site, host, script);
   let hasEnded = false;
   const heartbeatTimer = setInterval(() => input.write('\n'), HEARTBEAT_INTERVAL_MS);

@@ -1,5 +1,5 @@
 // Warns about placements that are valid but put failover, data or performance at risk.
-import { filterReachable, type Installation, listHosts, listInstances } from '../installation.ts';
+import { filterReachable, type Installation, listHostsRunningPart, listInstances } from '../installation.ts';
 import type { InstalledInstance } from './installed.ts';
 import { runOnHost } from './shell.ts';
 
@@ -27,7 +27,7 @@ export function listPlacementRisks(
   cores: ReadonlyMap<string, number>,
 ): string[] {
   const singleHostRisks = ESSENTIAL_SERVICES.flatMap((service) => {
-    const [host, other] = listHosts(site, service);
+    const [host, other] = listHostsRunningPart(site, service);
     return site.isCluster && other === undefined
       ? `${service} runs only on ${host}, so it stops if that host fails`
       : [];
@@ -42,7 +42,7 @@ export function listPlacementRisks(
 
 function listRunnerRisks(site: Installation, installed: readonly InstalledInstance[]): string[] {
   const before = installed.flatMap(({ part, host }) => (part === 'hook-runner' ? host : []));
-  const after = listHosts(site, 'hook-runner');
+  const after = listHostsRunningPart(site, 'hook-runner');
   const risks: string[] = [];
   if (before.length > 0 && !before.some((host) => after.includes(host)))
     risks.push(

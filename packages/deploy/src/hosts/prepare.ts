@@ -1,26 +1,26 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { seedBridgeKey } from '../bridge-keys.ts';
+import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { buildInstanceFiles } from '../config/files.ts';
-import { filterReachable, type Installation, listHosts, listInstances } from '../installation.ts';
+import { filterReachable, type Installation, listHostsRunningPart, listInstances } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
 import { getRootKeyId, hasRootKey, isRotationRequested, listRootKeyIds } from '../root-key/keys.ts';
-import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
+import { assertRootKeysMatchConfig, protectRootKeys } from '../root-key/protect.ts';
 import { requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
-import { checkRuntimeSources, uploadRuntimes } from '../shipped/upload.ts';
+import { assertShippedProgramsAvailable, uploadShippedPrograms } from '../shipped/upload.ts';
 import { getErrorMessage } from '../text.ts';
 import { pullImages } from './images.ts';
-import { type Release, readRelease, uploadRelease } from './release.ts';
+import { type ReleaseLocation, readRelease, uploadRelease } from './release.ts';
 import { inspectHost } from './requirements.ts';
 import { runOnHost } from './shell.ts';
 
 /** This file identifies a host's installation by the root key's digest, the runtime and the server hosts. */
-export const MARKER_FILE = `${CONFIG_ROOT}/installation`;
-const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARKER_FILE}.new; mv ${MARKER_FILE}.new ${MARKER_FILE}`;
+export const INSTALLATION_MARKER_FILE = `${CONFIG_ROOT}/installation`;
+const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${INSTALLATION_MARKER_FILE}.new; mv ${INSTALLATION_MARKER_FILE}.new ${INSTALLATION_MARKER_FILE}`;
 
 /** These ports are part of the addresses that cluster members store for each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
-function describeLayout(site: Installation, servers = listHosts(site, 'nats')): string {
+function describeLayout(site: Installation, servers = listHostsRunningPart(site, 'nats')): string {
   const customPorts = CLUSTER_PORTS.filter(
     (name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name],
   );
@@ -34,9 +34,12 @@ function describeLayout(site: Installation, servers = listHosts(site, 'nats')): 
  * @param canChangeLayout whether the hosts may currently have a different layout
  * @throws ColonnadeError `misconfigured` with the problems on all hosts
  */
-export async function checkHosts(site: Installation, canChangeLayout = false): Promise<Release> {
+export async function runPreflightChecks(
+  site: Installation,
+  canChangeLayout = false,
+): Promise<ReleaseLocation> {
   const release = await readRelease(site);
-  checkRootKeys(site);
+  assertRootKeysMatchConfig(site);
   const check = async (host: string) => {
     const { problems, advice } = await inspectHost(site, host);
     return { faults: [...problems, ...(await findConflicts(site, host, canChangeLayout))], advice };
@@ -51,14 +54,14 @@ export async function checkHosts(site: Installation, canChangeLayout = false): P
     const lines = [`nothing was changed: ${collect('faults').join('; ')}`, ...collect('advice')];
     throw new ColonnadeError('misconfigured', lines.join('\n'));
   }
-  await checkRuntimeSources(site, release);
+  await assertShippedProgramsAvailable(site, release);
   await requireExternalMongodbUsers(site);
   return release;
 }
 
 /** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
-export function prepareSecrets(site: Installation): void {
-  seedBridgeKey(site.secrets);
+export function createMissingSecrets(site: Installation): void {
+  createBridgeKeyOnFirstInstall(site.secrets);
   protectRootKeys(site);
   for (const instance of listInstances(site)) buildInstanceFiles(site, instance);
   // No configuration file uses this password, but provisioning does.
@@ -69,14 +72,17 @@ export function prepareSecrets(site: Installation): void {
  * Gives the hosts the images that they lack or, under systemd, Node.js and nats-server.
  * @throws ColonnadeError `misconfigured` | `unavailable`
  */
-export async function preparePrograms(site: Installation, release: Release): Promise<void> {
-  await uploadRuntimes(site, release);
+export async function installProgramsOrPullImages(
+  site: Installation,
+  release: ReleaseLocation,
+): Promise<void> {
+  await uploadShippedPrograms(site, release);
   if (site.config.image)
     await Promise.all(filterReachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 
 /** Marks the hosts as belonging to this installation, and uploads the release. */
-export async function prepareHosts(site: Installation, release: Release): Promise<void> {
+export async function markHostsAndUploadRelease(site: Installation, release: ReleaseLocation): Promise<void> {
   await writeMarkers(site, WRITE_MARKER_SCRIPT);
   await uploadRelease(site, release);
 }
@@ -85,8 +91,8 @@ export async function prepareHosts(site: Installation, release: Release): Promis
  * Marks only the hosts that have no marker yet. Existing markers stay, so that the operator can still go back to the
  * old root key.
  */
-export const markNewHosts = (site: Installation): Promise<void> =>
-  writeMarkers(site, `[ -e ${MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
+export const writeMissingInstallationMarkers = (site: Installation): Promise<void> =>
+  writeMarkers(site, `[ -e ${INSTALLATION_MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
 async function writeMarkers(site: Installation, script: string): Promise<void> {
   const text = `${getRootKeyId(site)}\n${describeLayout(site)}\n`;
@@ -94,7 +100,7 @@ async function writeMarkers(site: Installation, script: string): Promise<void> {
 }
 
 /** Whether a marker was written with the root key of these secrets. */
-export function isOwnMarker(site: Installation, marker: string): boolean {
+export function isOwnInstallationMarker(site: Installation, marker: string): boolean {
   return listRootKeyIds(site).some((id) => id === marker.split('\n')[0]);
 }
 
@@ -102,7 +108,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
   const marker = await runOnHost(
     site,
     host,
-    `cat ${MARKER_FILE} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
+    `cat ${INSTALLATION_MARKER_FILE} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
   if (marker === '') return [];
   const [, layout] = marker.split('\n');
@@ -113,7 +119,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
     return [
       `Colonnade is already installed, but ${secrets.path('root-key')} is missing. Restore it, or run "colonnade deploy recover"`,
     ];
-  if (!isOwnMarker(site, marker))
+  if (!isOwnInstallationMarker(site, marker))
     return [
       `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
     ];
@@ -128,7 +134,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
 
 /** Whether the only change from this layout is that a spare has replaced one server host. */
 function isReplacement(site: Installation, layout: string): boolean {
-  const servers = listHosts(site, 'nats');
+  const servers = listHostsRunningPart(site, 'nats');
   const before = layout.split(/ on |, /u).slice(1, 4);
   const changed = before.filter((host, index) => host !== servers[index]);
   return (

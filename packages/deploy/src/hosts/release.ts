@@ -7,7 +7,7 @@ import { getBundlePath, IS_BUNDLED, PACKAGE_ROOT, requireFullPackage } from '@co
 import { hashAndVerify } from '../checksums.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
-import { listRuntimeFiles, packRelease } from '../release-files.ts';
+import { listPackageFilesWithoutDocs, packRelease } from '../release-files.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { runOnHost } from './shell.ts';
@@ -15,14 +15,14 @@ import { runOnHost } from './shell.ts';
 export const CODE_ROOT = '/opt/colonnade';
 
 /** `folder` is the code's location on a host. Without an archive, the code comes from this package or from an image. */
-export type Release = { archive?: string; folder: string };
+export type ReleaseLocation = { archive?: string; folder: string };
 
 /**
  * Returns the release named in colonnade.yaml, or else this package.
  * @throws ColonnadeError `misconfigured` if the archive is not a release, has a different version, or does not match
  * SHA256SUMS
  */
-export async function readRelease({ config, dir, version, print }: Installation): Promise<Release> {
+export async function readRelease({ config, dir, version, print }: Installation): Promise<ReleaseLocation> {
   if (config.image !== undefined) return { folder: CODE_ROOT };
   const getReleaseFolder = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
   if (config.release === undefined) return { folder: getReleaseFolder(hashPackage()) };
@@ -54,7 +54,7 @@ function hashPackage(): string {
       'the sources cannot install themselves: use "npx . deploy" in a checkout with all its packages',
     );
   const hash = createHash('sha256');
-  for (const file of listRuntimeFiles())
+  for (const file of listPackageFilesWithoutDocs())
     hash.update(`${file}\n`).update(readFileSync(path.join(PACKAGE_ROOT, file)));
   return hash.digest('hex');
 }
@@ -80,7 +80,10 @@ function createInvalidReleaseError(archive: string): ColonnadeError {
   );
 }
 
-export async function listHostsWithoutRelease(site: Installation, { folder }: Release): Promise<string[]> {
+export async function listHostsWithoutRelease(
+  site: Installation,
+  { folder }: ReleaseLocation,
+): Promise<string[]> {
   if (site.config.image !== undefined) return [];
   const outputs = await Promise.all(
     filterReachable(site, site.hosts).map((host) =>
@@ -91,7 +94,11 @@ export async function listHostsWithoutRelease(site: Installation, { folder }: Re
 }
 
 /** Returns a script that writes the host's `colonnade` command. */
-export function buildLauncherScript(site: Installation, host: string, { folder }: Release): string {
+export function buildInstallCliLauncherScript(
+  site: Installation,
+  host: string,
+  { folder }: ReleaseLocation,
+): string {
   const command = `#!/bin/sh
 export COLONNADE_AUDIT_LOG="\${COLONNADE_AUDIT_LOG:-${STATE_ROOT}/audit-sink/audit.log}"
 ${renderPathExport(site, host, 'node')}exec node ${folder}/${getBundlePath('colonnade')} "$@"`;
@@ -101,7 +108,7 @@ chmod 755 ${CODE_ROOT}/bin/colonnade`;
 }
 
 /** Unpacks the release on each host alongside earlier ones, and points the host's `colonnade` command at it. */
-export async function uploadRelease(site: Installation, release: Release): Promise<void> {
+export async function uploadRelease(site: Installation, release: ReleaseLocation): Promise<void> {
   const hosts = await listHostsWithoutRelease(site, release);
   if (hosts.length === 0) return;
   await using staging = await createTempDir();
@@ -115,7 +122,7 @@ sync -f ${folder}.partial; mv ${folder}.partial ${folder}`;
     return runOnHost(
       site,
       host,
-      `${script}\n${buildLauncherScript(site, host, release)}`,
+      `${script}\n${buildInstallCliLauncherScript(site, host, release)}`,
       createReadStream(archive),
     );
   };

@@ -11,13 +11,18 @@ import { extractDottedNumber, type HostSurvey, surveyHost } from './survey.ts';
 type Requirement = { program: string; minVersion?: string };
 
 /** `problems` stop the command, `advice` says how to fix them, and `notes` are printed either way. */
-export type HostReport = { problems: string[]; advice: string[]; notes: string[]; facts: HostFacts };
+export type HostRequirementsReport = {
+  problems: string[];
+  advice: string[];
+  notes: string[];
+  facts: HostFacts;
+};
 
 /** Some distributions' Valkey packages have no `redis-server`. */
 const VALKEY: Requirement = { program: 'valkey-server', minVersion: SERVER_PROGRAMS.redis.minVersion };
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
-export async function inspectHost(site: Installation, host: string): Promise<HostReport> {
+export async function inspectHost(site: Installation, host: string): Promise<HostRequirementsReport> {
   const programs = listRequirements(site, host).map(({ program }) => program);
   if (programs.includes(SERVER_PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = evaluateHost(site, host, await surveyHost(site, host, programs));
@@ -26,7 +31,7 @@ export async function inspectHost(site: Installation, host: string): Promise<Hos
   return report;
 }
 
-export function evaluateHost(site: Installation, host: string, survey: HostSurvey): HostReport {
+export function evaluateHost(site: Installation, host: string, survey: HostSurvey): HostRequirementsReport {
   const isMet = ({ program, minVersion }: Requirement) => {
     const versionOutput = survey.programs[program];
     return (
@@ -114,7 +119,7 @@ function adviseOnPrograms(
   const programs = missing.map(({ program }) => program);
   // The commands install MongoDB 8.
   const incompatible = programs.filter(
-    (program) => program === 'mongod' && isKernelIncompatible('v8', kernel),
+    (program) => program === 'mongod' && isKernelIncompatibleWithMongodb('v8', kernel),
   );
   const { commands, unknown } = buildInstallCommands(
     system,
@@ -149,7 +154,10 @@ function listNodeWarnings(site: Installation, host: string, { programs }: HostSu
 /** Distributions patch kernels without changing the version number, so this is only a warning. */
 function listKernelWarnings(site: Installation, host: string, { programs, kernel }: HostSurvey): string[] {
   const mongodb = site.config.image ? getImage(site, 'mongodb') : programs.mongod;
-  if (!listPartsOnHost(site, host).includes('mongodb') || !isKernelIncompatible(String(mongodb), kernel))
+  if (
+    !listPartsOnHost(site, host).includes('mongodb') ||
+    !isKernelIncompatibleWithMongodb(String(mongodb), kernel)
+  )
     return [];
   const fix = site.config.image
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
@@ -160,7 +168,7 @@ function listKernelWarnings(site: Installation, host: string, { programs, kernel
 }
 
 /** @param mongodb what `mongod --version` prints, or the name of an image */
-export function isKernelIncompatible(mongodb: string, kernel: string): boolean {
+export function isKernelIncompatibleWithMongodb(mongodb: string, kernel: string): boolean {
   const version = extractDottedNumber(kernel) ?? '';
   return (
     /[v:]8(?:\.|$)/u.test(mongodb) &&

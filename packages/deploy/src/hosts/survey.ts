@@ -1,8 +1,8 @@
 // Asks a host about its system, programs and ports, in one SSH session.
 import { isIP } from 'node:net';
 import type { Installation } from '../installation.ts';
-import { RUNTIME_ROOT } from '../shipped/pins.ts';
-import { STARTED_DIR } from './install.ts';
+import { SHIPPED_PROGRAMS_ROOT } from '../shipped/pins.ts';
+import { STARTED_DIGESTS_DIR } from './install.ts';
 import type { HostSystem } from './install-commands.ts';
 import { runOnHost } from './shell.ts';
 
@@ -13,7 +13,7 @@ export type HostSurvey = {
   programs: Readonly<Record<string, string>>;
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;
-  /** The folders in `RUNTIME_ROOT`. */
+  /** The folders in `SHIPPED_PROGRAMS_ROOT`. */
   runtimes: readonly string[];
   /** The names of the processes that `apply` has installed. */
   started: readonly string[];
@@ -28,8 +28,8 @@ const VERSION_FLAGS: Readonly<Record<string, string>> = { haproxy: '-v', 'docker
 const SURVEY_COMMANDS = {
   system: `for f in /usr/lib/os-release /etc/os-release; do [ ! -r $f ] || . $f; done; echo "$(uname -m) $ID $VERSION_ID"`,
   kernel: 'uname -r',
-  runtimes: `ls ${RUNTIME_ROOT} | tr '\\n' ' '`,
-  started: `ls ${STARTED_DIR} | tr '\\n' ' '`,
+  runtimes: `ls ${SHIPPED_PROGRAMS_ROOT} | tr '\\n' ' '`,
+  started: `ls ${STARTED_DIGESTS_DIR} | tr '\\n' ' '`,
   listeners: `ss -Hltn | while read -r state received sent address rest; do printf '%s ' "$address"; done`,
   firewall: `if LC_ALL=C ufw status | grep -q '^Status: active'; then echo ufw; fi
 for unit in firewalld nftables; do if systemctl is-active --quiet $unit; then echo $unit; fi; done`,

@@ -5,11 +5,11 @@ import { reloadCertificate } from '../servers/certificate.ts';
 import { demoteRedis } from '../servers/redis.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
 import {
-  buildRecordStartScript,
-  type DesiredState,
-  getRuntime,
+  buildRecordDigestScript,
+  type DesiredInstanceState,
+  getHostRuntime,
   installInstance,
-  writeDesiredState,
+  writeDesiredInstanceState,
 } from './install.ts';
 import type { InstalledInstance } from './installed.ts';
 import { runOnHost } from './shell.ts';
@@ -21,17 +21,17 @@ import { runOnHost } from './shell.ts';
 export async function updateInstance(
   site: Installation,
   instance: Instance,
-  desired: DesiredState,
+  desired: DesiredInstanceState,
   current: InstalledInstance | undefined,
 ): Promise<'restarted' | 'reloaded' | undefined> {
   if (desired.canReload) {
-    if (!(await writeDesiredState(site, instance, desired, [buildReloadScript(site, instance)])))
+    if (!(await writeDesiredInstanceState(site, instance, desired, [buildReloadScript(site, instance)])))
       return undefined;
     const pem = desired.files['tls.crt'] ?? '';
     const failure =
       pem === current?.files['tls.crt'] ? undefined : await reloadCertificate(site, instance, pem);
     if (failure === undefined) {
-      await runOnHost(site, instance.host, buildRecordStartScript(instance, desired));
+      await runOnHost(site, instance.host, buildRecordDigestScript(instance, desired));
       return 'reloaded';
     }
     site.print(`${instance.host}: ${getInstanceName(instance)} did not reload its certificate (${failure})`);
@@ -45,7 +45,7 @@ export async function updateInstance(
 async function handOver(site: Installation, { part, host }: Instance): Promise<string | undefined> {
   if (part === 'redis') await demoteRedis(site, host);
   // In lame duck mode, NATS passes on what it leads, and only then drops its clients. It ignores SIGTERM meanwhile.
-  return isNats(part) ? getRuntime(site, host).signal?.(part, 'USR2') : undefined;
+  return isNats(part) ? getHostRuntime(site, host).signal?.(part, 'USR2') : undefined;
 }
 
 /**
@@ -55,5 +55,5 @@ async function handOver(site: Installation, { part, host }: Instance): Promise<s
 function buildReloadScript(site: Installation, { part, host }: Instance): string {
   if (!isNats(part)) return '';
   const test = `${renderPathExport(site, host, 'nats-server')}nats-server -t -c ${getConfigDir(part)}/nats.conf >&2`;
-  return `${test}; ${getRuntime(site, host).signal?.(part, 'HUP')}`;
+  return `${test}; ${getHostRuntime(site, host).signal?.(part, 'HUP')}`;
 }

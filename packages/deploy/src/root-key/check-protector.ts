@@ -4,7 +4,7 @@ import { explainRootKeyCheck, type Vitals } from '@colonnade/contracts';
 import { TPM_DIR } from '../config/root-key.ts';
 import type { DoctorFinding } from '../doctor-finding.ts';
 import { runOnHost } from '../hosts/shell.ts';
-import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { filterReachable, type Installation, listHostsRunningPart } from '../installation.ts';
 import { withNats } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 
@@ -18,7 +18,7 @@ export async function checkRootKeyProtector(site: Installation): Promise<DoctorF
   const { root_key } = site.config;
   if (root_key === undefined) return [];
   if (root_key.tpm) {
-    const hosts = filterReachable(site, listHosts(site, 'crypto-kms'));
+    const hosts = filterReachable(site, listHostsRunningPart(site, 'crypto-kms'));
     return await Promise.all(hosts.map((host) => checkTpm(site, host)));
   }
   try {

@@ -9,14 +9,14 @@ import {
   TPM_FAILURE_FILE,
 } from '../config/root-key.ts';
 import { buildServiceFiles } from '../config/services.ts';
-import { runTrial } from '../hosts/install.ts';
-import { markNewHosts } from '../hosts/prepare.ts';
-import { type Release, uploadRelease } from '../hosts/release.ts';
+import { runTrialStartScript } from '../hosts/install.ts';
+import { writeMissingInstallationMarkers } from '../hosts/prepare.ts';
+import { type ReleaseLocation, uploadRelease } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
-import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { filterReachable, type Installation, listHostsRunningPart } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
 import { listRootKeyIds, listRootKeysInUse, loadRootKey } from './keys.ts';
-import { RECIPES_DIR } from './programs.ts';
+import { PROTECTOR_RECIPES_DIR } from './programs.ts';
 import { deletePlainKeys, listLeftoverPlainKeys } from './protect.ts';
 
 /**
@@ -26,16 +26,16 @@ import { deletePlainKeys, listLeftoverPlainKeys } from './protect.ts';
  */
 export async function verifyRootKeysOnHosts(
   site: Installation,
-  release: Release,
-  advice = adviseOnUnwrap(site),
+  release: ReleaseLocation,
+  advice = adviseOnUnwrapFailure(site),
 ): Promise<void> {
   const { root_key } = site.config;
   if (root_key === undefined) return;
-  await markNewHosts(site);
+  await writeMissingInstallationMarkers(site);
   // The release contains the recipes.
   await uploadRelease(site, release);
   // Try one host at a time, because a wrong PIN from three hosts would lock an HSM.
-  for (const host of filterReachable(site, listHosts(site, 'crypto-kms'))) {
+  for (const host of filterReachable(site, listHostsRunningPart(site, 'crypto-kms'))) {
     try {
       if (root_key.tpm && site.recoveryKey !== undefined) await storeInTpm(site, host, release);
       await verifyOnHost(site, host, release);
@@ -50,17 +50,17 @@ export async function verifyRootKeysOnHosts(
   }
 }
 
-async function storeInTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
+async function storeInTpm(site: Installation, host: string, { folder }: ReleaseLocation): Promise<void> {
   const pcrs = site.config.root_key?.pcrs?.join('+') ?? '';
   for (const name of listRootKeysInUse(site)) {
-    const script = `sh ${folder}/${RECIPES_DIR}/tpm.sh ${TPM_DIR}/${getTpmFileName(site, name)} ${pcrs}
+    const script = `sh ${folder}/${PROTECTOR_RECIPES_DIR}/tpm.sh ${TPM_DIR}/${getTpmFileName(site, name)} ${pcrs}
 rm -f ${TPM_FAILURE_FILE}`;
     await runOnHost(site, host, script, loadRootKey(site, name));
   }
 }
 
 /** Suggest the recovery key only if the protector itself is new, because it helps in no other case. */
-export function adviseOnUnwrap({ config, recoveryKey }: Installation): string {
+export function adviseOnUnwrapFailure({ config, recoveryKey }: Installation): string {
   if (recoveryKey !== undefined) return 'Fix that and try again, or see docs/security/root-key.md#recover';
   return config.root_key?.tpm
     ? 'For a new host or TPM, add --recovery-key FILE'
@@ -81,9 +81,9 @@ printf '%s\\n' "$errors" | sed -n 's/^root key warning: /warning: /p'\n`;
 }
 
 /** Test-decrypts the keys on one host. The keys themselves never leave the sandbox. */
-async function verifyOnHost(site: Installation, host: string, release: Release): Promise<void> {
+async function verifyOnHost(site: Installation, host: string, release: ReleaseLocation): Promise<void> {
   const files = buildServiceFiles(site, 'crypto-kms', host, buildUnwrapTrialScript(site));
-  const lines = (await runTrial(site, { part: 'crypto-kms', host }, release, files)).split('\n');
+  const lines = (await runTrialStartScript(site, { part: 'crypto-kms', host }, release, files)).split('\n');
   const warnings = new Set(lines.filter((line) => line.startsWith('warning:')));
   for (const warning of warnings) site.print(`${host}: ${redactStderrTail(warning)}`);
   if (lines.filter((line) => !warnings.has(line)).join() !== listRootKeyIds(site).join())
@@ -98,7 +98,7 @@ async function verifyOnHost(site: Installation, host: string, release: Release):
  */
 export async function cleanUpRootKeys(site: Installation): Promise<string[]> {
   if (site.config.root_key === undefined) return [];
-  const hosts = filterReachable(site, listHosts(site, 'crypto-kms'));
+  const hosts = filterReachable(site, listHostsRunningPart(site, 'crypto-kms'));
   const exclusions = listTpmFiles(site).map((file) => `! -name ${file}`);
   const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${exclusions.join(' ')} -delete`;
   await Promise.all(hosts.map((host) => runOnHost(site, host, script)));

@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { formatRecoverHint } from '../secrets.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
-import { decryptWithRecovery, runProtector } from './programs.ts';
+import { decryptWithRecovery, runWrapOrUnwrapCommand } from './programs.ts';
 
 /** The old key exists only during a rotation. */
 export const ROOT_KEY_NAMES = ['root-key', 'old-root-key'] as const;
@@ -104,7 +104,7 @@ function decryptRootKey(site: Installation, name: RootKeyName): string {
   if (config.root_key?.unwrap === undefined || !secrets.has(wrapped))
     throw createRefusal(`${secrets.path(name)} is protected: add --recovery-key FILE`);
   try {
-    return String(runProtector(site, 'unwrap', Buffer.from(secrets.get(wrapped), 'base64'))).trim();
+    return String(runWrapOrUnwrapCommand(site, 'unwrap', Buffer.from(secrets.get(wrapped), 'base64'))).trim();
   } catch (error) {
     throw createRefusal(`${getErrorMessage(error)}. If this machine cannot unwrap, add --recovery-key FILE`);
   }

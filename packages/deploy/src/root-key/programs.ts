@@ -9,7 +9,7 @@ import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import type { Installation } from '../installation.ts';
 
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
-export const RECIPES_DIR = 'infra/root-key';
+export const PROTECTOR_RECIPES_DIR = 'infra/root-key';
 
 /**
  * Encrypts a key to the recovery keys, in ASCII armor.
@@ -36,11 +36,11 @@ export function decryptWithRecovery(recoveryKey: string, encrypted: string, fail
  * Runs `wrap` or `unwrap` in the folder of colonnade.yaml.
  * @throws ColonnadeError `misconfigured`
  */
-export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input: Buffer): Buffer {
+export function runWrapOrUnwrapCommand(site: Installation, verb: 'wrap' | 'unwrap', input: Buffer): Buffer {
   const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.config.root_key?.[verb] ?? ''], {
     input,
     cwd: site.dir,
-    env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, RECIPES_DIR) },
+    env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, PROTECTOR_RECIPES_DIR) },
     timeout: KEY_COMMAND_TIMEOUT_S * 1000,
   });
   if (output.length > 0) return output;

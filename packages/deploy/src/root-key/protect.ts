@@ -14,7 +14,7 @@ import {
   ROOT_KEY_NAMES,
   type RootKeyName,
 } from './keys.ts';
-import { decryptWithRecovery, encryptForRecovery, runProtector } from './programs.ts';
+import { decryptWithRecovery, encryptForRecovery, runWrapOrUnwrapCommand } from './programs.ts';
 
 export const LOST_PROTECTOR_ADVICE =
   'If the protector is gone, remove "root_key" and its "settings" from colonnade.yaml: see docs/security/root-key.md#if-the-protector-is-gone';
@@ -26,7 +26,7 @@ const createRefusal = (reason: string) =>
  * Checks that colonnade.yaml, the command's options and the root key files are consistent. Writes nothing.
  * @throws ColonnadeError `misconfigured`
  */
-export function checkRootKeys(site: Installation): void {
+export function assertRootKeysMatchConfig(site: Installation): void {
   const isProtected = site.config.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
     throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
@@ -143,7 +143,7 @@ function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey:
 function wrap(site: Installation, key: string, wasProtected: boolean): string {
   let wrapped: Buffer;
   try {
-    wrapped = runProtector(site, 'wrap', Buffer.from(key));
+    wrapped = runWrapOrUnwrapCommand(site, 'wrap', Buffer.from(key));
   } catch (error) {
     // During the first setup, there is no protector yet that could be gone.
     if (!wasProtected) throw error;

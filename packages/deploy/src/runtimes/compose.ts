@@ -1,10 +1,10 @@
 import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import {
-  getAccount,
+  getExtraInstanceEnv,
   getImage,
-  getInstanceEnv,
   getInstanceName,
   getStateDir,
+  getUnixAccountOwner,
   type Installation,
   type Instance,
   listInstances,
@@ -13,11 +13,11 @@ import {
 } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, getConfigDir, isService, type Part } from '../parts.ts';
 import { toYaml } from '../text.ts';
-import { type HostRuntime, TRIAL_DIR } from './runtime.ts';
+import { type HostRuntime, TRIAL_RUN_DIR } from './runtime.ts';
 
 const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
-const TRIAL_FILE = `${TRIAL_DIR}/compose.yaml`;
+const TRIAL_FILE = `${TRIAL_RUN_DIR}/compose.yaml`;
 const TRIAL_COMPOSE = `docker compose -f ${TRIAL_FILE}`;
 
 /** Finds the container by its labels, because Compose refuses a service that its file no longer has. */
@@ -32,13 +32,13 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
   const parts = listPartsOnHost(site, host);
   const owner = (part: Part) => {
     // Derived from the port, so that the ID stays the same when parts are added.
-    const id = 30_000 + DEFAULT_PORTS[getAccount(site, part)];
+    const id = 30_000 + DEFAULT_PORTS[getUnixAccountOwner(site, part)];
     return `${id}:${id}`;
   };
   const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = getConfigDir(part)) => ({
     image: site.facts.get(host)?.fallbackImages?.[String(getImage(site, part))] ?? getImage(site, part),
     entrypoint: ['/bin/sh', '-e', `${getConfigDir(part)}/start`],
-    ...(copy !== undefined && { environment: getInstanceEnv(site, { part, host, copy }) }),
+    ...(copy !== undefined && { environment: getExtraInstanceEnv(site, { part, host, copy }) }),
     user: owner(part),
     network_mode: 'host',
     restart: 'always',
@@ -80,7 +80,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     log: (name) => `${COMPOSE} logs --tail 3 ${name}`,
     trial(part) {
       const trialService = {
-        ...buildService({ part }, `${TRIAL_DIR}/config`),
+        ...buildService({ part }, `${TRIAL_RUN_DIR}/config`),
         restart: 'no',
         depends_on: [],
       };

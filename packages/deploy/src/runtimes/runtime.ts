@@ -3,7 +3,7 @@ import type { Part } from '../parts.ts';
 import type { FileMap } from '../text.ts';
 
 /** A trial keeps its files in this in-memory folder. Its `config` subfolder replaces the part's own. */
-export const TRIAL_DIR = '/run/colonnade-trial';
+export const TRIAL_RUN_DIR = '/run/colonnade-trial';
 
 /**
  * Starts and stops the parts on a host. Most methods return shell commands, and each `name` comes from

@@ -2,42 +2,42 @@ import path from 'node:path';
 import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import { getTpmFileName, listTpmFiles, TPM_DIR, TPM_FAILURE_FILE } from '../config/root-key.ts';
 import {
-  getAccount,
-  getInstanceEnv,
+  getExtraInstanceEnv,
   getInstanceName,
   getStateDir,
+  getUnixAccountOwner,
   type Installation,
   type Instance,
   shouldStopWithSigkill,
 } from '../installation.ts';
-import { getConfigDir, isService, type Part, SERVERS } from '../parts.ts';
-import { type HostRuntime, TRIAL_DIR } from './runtime.ts';
+import { getConfigDir, isService, type Part, THIRD_PARTY_SERVERS } from '../parts.ts';
+import { type HostRuntime, TRIAL_RUN_DIR } from './runtime.ts';
 
 const getUnitName = (name: string) => `colonnade-${name}.service`;
 const getUnitPath = (name: string) => `/etc/systemd/system/${getUnitName(name)}`;
 
 const TPM_CHECK = 'tpm-check';
-export const TPM_CHECK_FILE = getUnitPath(TPM_CHECK);
+export const TPM_CHECK_UNIT_FILE = getUnitPath(TPM_CHECK);
 
 const TRIAL_UNIT = 'colonnade-trial.service';
 /** Appended to a part's unit. If a setting appears twice, the later line wins. */
 const renderTrialSection = (part: Part) => `[Service]
 Type=oneshot
 Restart=no
-BindReadOnlyPaths=${TRIAL_DIR}/config:${getConfigDir(part)}
-StandardOutput=file:${TRIAL_DIR}/output
-StandardError=file:${TRIAL_DIR}/errors
+BindReadOnlyPaths=${TRIAL_RUN_DIR}/config:${getConfigDir(part)}
+StandardOutput=file:${TRIAL_RUN_DIR}/output
+StandardError=file:${TRIAL_RUN_DIR}/errors
 `;
 /** If the script printed no error, systemd failed to start it, so show the journal instead. */
 const RUN_TRIAL_SCRIPT = `if ! systemctl start ${TRIAL_UNIT} 2>/dev/null; then
-  grep -s . ${TRIAL_DIR}/errors >&2 || journalctl --no-pager -o cat -n 4 -u ${TRIAL_UNIT} >&2
+  grep -s . ${TRIAL_RUN_DIR}/errors >&2 || journalctl --no-pager -o cat -n 4 -u ${TRIAL_UNIT} >&2
   systemctl reset-failed ${TRIAL_UNIT}; exit 1
 fi
-cat ${TRIAL_DIR}/output`;
+cat ${TRIAL_RUN_DIR}/output`;
 
 /** One unit and one account for each part. */
 export function createSystemdRuntime(site: Installation, host: string): HostRuntime {
-  const getUser = (part: Part) => `colonnade-${getAccount(site, part)}`;
+  const getUser = (part: Part) => `colonnade-${getUnixAccountOwner(site, part)}`;
   const renderSysusersLine = (part: Part) => `u ${getUser(part)} - Colonnade ${getStateDir(site, part)}`;
   return {
     files(process, releaseDir) {
@@ -48,7 +48,7 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
         [getUnitPath(getInstanceName(process))]: hasTpm
           ? `${unit}\n[Unit]\nWants=${getUnitName(TPM_CHECK)}\n`
           : unit,
-        ...(hasTpm && { [TPM_CHECK_FILE]: renderTpmCheckUnit(site) }),
+        ...(hasTpm && { [TPM_CHECK_UNIT_FILE]: renderTpmCheckUnit(site) }),
         [`/etc/sysusers.d/${getUser(part)}.conf`]: `${renderSysusersLine(part)}\n`,
       };
     },
@@ -108,7 +108,7 @@ RestrictAddressFamilies=AF_UNIX AF_NETLINK
 
 function renderUnit(site: Installation, instance: Instance, user: string, workdir: string): string {
   const { part, host } = instance;
-  const variables = Object.entries(getInstanceEnv(site, instance)).map(
+  const variables = Object.entries(getExtraInstanceEnv(site, instance)).map(
     (entry) => `Environment=${entry.join('=')}\n`,
   );
   const state = getStateDir(site, part);
@@ -124,7 +124,7 @@ function renderUnit(site: Installation, instance: Instance, user: string, workdi
   return `[Unit]
 Description=Colonnade: ${getInstanceName(instance)}
 Wants=network-online.target
-After=${['network-online.target', ...(isService(part) ? SERVERS.map(getUnitName) : [])].join(' ')}
+After=${['network-online.target', ...(isService(part) ? THIRD_PARTY_SERVERS.map(getUnitName) : [])].join(' ')}
 RequiresMountsFor=${state}
 # After a power cut, the other hosts may come much later.
 StartLimitIntervalSec=0

@@ -3,15 +3,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import {
   buildApiRole,
   buildMergerRole,
-  inspectMongo,
-  type MongoInspection,
-  type RoleCommand,
+  type CreateRoleCommand,
+  inspectMongoAccess,
+  type MongoAccessReport,
 } from '@colonnade/estate-store';
 import {
   EXTERNAL_MONGODB_CA_FILE,
   getExternalMongodbLocation,
   getExternalUsername,
-  isExternalMongodbPassword,
+  isExternalMongodbPasswordFile,
   MONGODB_ACCOUNTS,
   type MongodbAccount,
 } from '../config/external-mongodb.ts';
@@ -39,7 +39,7 @@ function findUrlOption({ config }: Installation, name: string): string | undefin
 }
 
 /** Backups and restores touch the same collections as pillar-api, but a restore also deletes from all of them. */
-function buildRole(account: MongodbAccount, database: string): RoleCommand {
+function buildRole(account: MongodbAccount, database: string): CreateRoleCommand {
   if (account === 'pillar-merger') return buildMergerRole(database);
   const role = buildApiRole(database);
   if (account === 'pillar-api') return role;
@@ -52,7 +52,7 @@ function buildRole(account: MongodbAccount, database: string): RoleCommand {
 function buildSetupCommands(
   site: Installation,
   account: MongodbAccount,
-  inspection?: MongoInspection,
+  inspection?: MongoAccessReport,
 ): string[] {
   const db = getDatabaseName(site);
   const { createRole: role, ...permissions } = buildRole(account, db);
@@ -78,13 +78,13 @@ function inspect(
   site: Installation,
   account: MongodbAccount,
   onWarning?: Warn,
-): Promise<MongoInspection | undefined> {
+): Promise<MongoAccessReport | undefined> {
   const location = {
     ...getExternalMongodbLocation(site, account),
     selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
     onWarning,
   };
-  return inspectMongo(location, buildRole(account, location.database)).catch((error) => {
+  return inspectMongoAccess(location, buildRole(account, location.database)).catch((error) => {
     const cause = error instanceof Error && error.cause ? ` (${getErrorMessage(error.cause)})` : '';
     throw new ColonnadeError(
       error instanceof ColonnadeError ? error.code : 'unavailable',
@@ -115,7 +115,7 @@ async function findProblems(
 ): Promise<AccountProblem[]> {
   const user = getExternalUsername(account);
   const file = `mongodb-${account}`;
-  const toProblems = (text: string, inspection?: MongoInspection) => [
+  const toProblems = (text: string, inspection?: MongoAccessReport) => [
     { text, commands: buildSetupCommands(site, account, inspection) },
   ];
   if (!site.secrets.has(file)) return [buildMissingPasswordProblem(site, account)];
@@ -180,14 +180,14 @@ async function hasEstate(site: Installation): Promise<boolean> {
  * Keeps `apply` from pairing the hosts' keys with the wrong data, or regenerating a password that MongoDB still has.
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkExternalEstate(
+export async function assertExternalDatabaseMatchesHosts(
   site: Installation,
   installed: readonly InstalledInstance[],
   renewed: readonly string[],
 ): Promise<void> {
   const url = site.config.mongodb;
   if (url === undefined) return;
-  const password = renewed.find((name) => isExternalMongodbPassword(site, name));
+  const password = renewed.find((name) => isExternalMongodbPasswordFile(site, name));
   if (password !== undefined)
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,

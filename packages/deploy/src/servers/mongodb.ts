@@ -7,7 +7,7 @@ import {
 import { type Db, MongoClient } from 'mongodb';
 import { getExternalMongodbLocation } from '../config/external-mongodb.ts';
 import { buildMongodbUrl, DATABASE_NAME } from '../config/mongodb.ts';
-import { filterReachable, type Installation, listAddresses, listHosts } from '../installation.ts';
+import { filterReachable, type Installation, listAddresses, listHostsRunningPart } from '../installation.ts';
 
 const buildDirectUrl = (site: Installation, host: string) =>
   `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
@@ -56,7 +56,7 @@ export async function reloadMongodbCertificate(site: Installation, host: string)
  * @throws Error if a member does not answer
  */
 export async function initiateReplicaSet(site: Installation): Promise<void> {
-  const hosts = filterReachable(site, listHosts(site, 'mongodb'));
+  const hosts = filterReachable(site, listHostsRunningPart(site, 'mongodb'));
   const responses = await Promise.all(hosts.map((host) => sendHello(site, host)));
   if (hosts[0] === undefined || responses.some(({ setName }) => setName)) return;
   await using client = connect(site, buildDirectUrl(site, hosts[0]), true);
@@ -69,7 +69,7 @@ export async function initiateReplicaSet(site: Installation): Promise<void> {
 export async function findReplacedMember(
   site: Installation,
 ): Promise<{ lost: string; spare: string } | undefined> {
-  const hosts = listHosts(site, 'mongodb');
+  const hosts = listHostsRunningPart(site, 'mongodb');
   const responses = await Promise.all(filterReachable(site, hosts).map((host) => sendHello(site, host)));
   for (const response of responses) {
     const members = ((response.hosts ?? []) as string[]).map((member) => member.replace(/:\d+$/u, ''));

@@ -3,21 +3,21 @@ import {
   connectInspector,
   deriveExchangeUserKey,
   findNatsVersionProblem,
-  INBOX_PREFIX,
-  withIdentityCheck,
+  INBOX_STREAM_PREFIX,
+  withTlsHostnameCheck,
 } from '@colonnade/bus';
 import { ColonnadeError, formatQuantity, RESTART_NATS_ADVICE } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
-import { DEFAULT_EVENTS_MIB, PEERS_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
+import { DEFAULT_EVENTS_STREAM_MIB, PEER_REMOVAL_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
 import {
   filterReachable,
   getMinReplicas,
   type Installation,
-  listHosts,
+  listHostsRunningPart,
   listInstances,
-  listWorkloads,
+  withEventsWorkload,
 } from '../installation.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnmonitoredCertificates } from '../unmonitored-certificates.ts';
@@ -27,7 +27,7 @@ export const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
 
 /** Never returns an empty list, because the client would then connect to localhost. */
 function listServerUrls(site: Installation, part: NatsPart): string[] {
-  const hosts = listHosts(site, part);
+  const hosts = listHostsRunningPart(site, part);
   const reachableHosts = filterReachable(site, hosts);
   return (reachableHosts.length > 0 ? reachableHosts : hosts).map(
     (host) => `tls://${host}:${site.ports[part]}`,
@@ -50,7 +50,7 @@ export async function withNats<T>(
     servers: host === undefined ? listServerUrls(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
+    tls: withTlsHostnameCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   });
@@ -77,7 +77,8 @@ function createStreamLister({ timeoutMs: timeout = 5000 }: Installation) {
 
 /** The hosts that have a current copy of a stream. */
 export function listCurrentReplicas(site: Installation, { cluster, config }: StreamInfo): readonly string[] {
-  if (!site.isCluster) return listHosts(site, config.name.startsWith(INBOX_PREFIX) ? 'exchange' : 'nats');
+  if (!site.isCluster)
+    return listHostsRunningPart(site, config.name.startsWith(INBOX_STREAM_PREFIX) ? 'exchange' : 'nats');
   const followers = (cluster?.replicas ?? []).filter(({ current, offline }) => current && !offline);
   return cluster?.leader ? [cluster.leader, ...followers.map(({ name }) => name)] : [];
 }
@@ -110,16 +111,16 @@ export async function removePeer(
 ): Promise<void> {
   const seed =
     part === 'nats'
-      ? Buffer.from(site.secrets.nkey(PEERS_USER).seed)
+      ? Buffer.from(site.secrets.nkey(PEER_REMOVAL_USER).seed)
       : deriveExchangeUserKey(site.secrets.get('exchange-key'), 'SYS').getSeed();
-  const user = part === 'nats' ? PEERS_USER : 'pillar-api';
+  const user = part === 'nats' ? PEER_REMOVAL_USER : 'pillar-api';
   await withNats(site, part === 'nats' ? 'operator' : part, createStreamLister(site), spare);
   // Connect to the spare, which is the only server sure to have this user's current permissions.
   const nats = await connect({
     servers: `${spare}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(seed),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
+    tls: withTlsHostnameCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
     timeout: 5000,
     reconnect: false,
   });
@@ -152,7 +153,7 @@ export function requireSupportedNatsVersion(version: string, isCluster: boolean)
 }
 
 /** @throws Error if a stream is not acknowledging a service's messages */
-export async function checkNatsStorage(site: Installation): Promise<string> {
+export async function checkStalledStreams(site: Installation): Promise<string> {
   await using inspector = await connectInspector({
     ...buildConnectionOptions(site, 'operator'),
     timeoutMs: site.timeoutMs ?? 5000,
@@ -190,9 +191,9 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   const { streams, settings } = site.config;
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
-    replicas: listHosts(site, 'nats').length,
+    replicas: listHostsRunningPart(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
-    maxEventsBytes: (streams.events_mib ?? DEFAULT_EVENTS_MIB) * 2 ** 20,
+    maxEventsBytes: (streams.events_mib ?? DEFAULT_EVENTS_STREAM_MIB) * 2 ** 20,
     maxServiceEventsBytes: streams.service_events_mib && streams.service_events_mib * 2 ** 20,
     hasDefaultEventSizes: (streams.events_mib ?? streams.service_events_mib) === undefined,
     maxHookHistoryBytes: streams.hook_history_mib * 2 ** 20,
@@ -223,11 +224,11 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
       ? Object.fromEntries(
           SERVICES.map((service) => [
             service,
-            listWorkloads(site, [service]).reduce((sum, name) => sum + getMinReplicas(site, name), 0),
+            withEventsWorkload(site, [service]).reduce((sum, name) => sum + getMinReplicas(site, name), 0),
           ]),
         )
       : {},
-    servers: listHosts(site, 'nats'),
+    servers: listHostsRunningPart(site, 'nats'),
   });
   if (plan.changes.length > 0)
     site.print(`NATS: ${formatQuantity(plan.changes.length, 'change')} to streams and readers`);

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
-import { BRIDGE_NAME, buildRedisAclLines, SENTINEL_CLIENT_ACL } from '../config/redis.ts';
-import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { buildRedisAclLines, REDIS_SENTINEL_SERVICE_NAME, SENTINEL_CLIENT_ACL } from '../config/redis.ts';
+import { filterReachable, type Installation, listHostsRunningPart } from '../installation.ts';
 import { getConfigDir } from '../parts.ts';
 import { tryUntilTimeout } from '../retry.ts';
 
@@ -17,7 +17,7 @@ async function connect(site: Installation, part: keyof typeof LOGINS, host: stri
   const redis = new Redis(site.ports[part], host, {
     username,
     password: secrets.get(secret),
-    tls: { ca: secrets.get('ca.crt'), servername: BRIDGE_NAME },
+    tls: { ca: secrets.get('ca.crt'), servername: REDIS_SENTINEL_SERVICE_NAME },
     protocol: 2,
     lazyConnect: true,
     enableReadyCheck: false,
@@ -44,7 +44,7 @@ export async function probeRedis(site: Installation, host: string): Promise<stri
 /** @throws Error unless this Sentinel can reach enough other Sentinels for a failover */
 export async function probeSentinel(site: Installation, host: string): Promise<string> {
   using sentinel = await connect(site, 'sentinel', host);
-  await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE_NAME);
+  await sentinel.call('SENTINEL', 'CKQUORUM', REDIS_SENTINEL_SERVICE_NAME);
   return 'has a quorum';
 }
 
@@ -69,12 +69,16 @@ async function failOver(site: Installation, host: string): Promise<void> {
   if (((await redis.call('ROLE')) as string[])[0] !== 'master') return;
   using stack = new DisposableStack();
   const sentinels: Redis[] = [];
-  for (const sentinelHost of filterReachable(site, listHosts(site, 'sentinel')))
+  for (const sentinelHost of filterReachable(site, listHostsRunningPart(site, 'sentinel')))
     sentinels.push(stack.use(await connect(site, 'sentinel', sentinelHost)));
   const fetchPrimary = async (sentinel: Redis) =>
-    (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', BRIDGE_NAME)) as [string, string];
+    (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', REDIS_SENTINEL_SERVICE_NAME)) as [
+      string,
+      string,
+    ];
   const [first] = sentinels as [Redis];
-  if ((await fetchPrimary(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE_NAME);
+  if ((await fetchPrimary(first))[0] === host)
+    await first.call('SENTINEL', 'FAILOVER', REDIS_SENTINEL_SERVICE_NAME);
   // Until the clients move, a master that connects to the new primary finds no merger there, so poll quickly.
   const followNewPrimary = async () => {
     const primaries = await Promise.all(sentinels.map(fetchPrimary));
@@ -94,9 +98,9 @@ export async function listRedisUsers(site: Installation, host: string): Promise<
 }
 
 /** Syncs the users of every running Redis with users.acl. Avoids ACL LOAD, which would disconnect all clients. */
-export async function provisionRedis(site: Installation): Promise<void> {
+export async function syncRedisUsers(site: Installation): Promise<void> {
   const users = buildRedisAclLines(site).map((line) => line.split(' ').slice(1));
-  for (const host of filterReachable(site, listHosts(site, 'redis'))) {
+  for (const host of filterReachable(site, listHostsRunningPart(site, 'redis'))) {
     using redis = await connect(site, 'redis', host);
     for (const args of users) await redis.call('ACL', 'SETUSER', ...args);
     const staleUsers = (await listRedisUsers(site, host)).filter(
@@ -109,8 +113,8 @@ export async function provisionRedis(site: Installation): Promise<void> {
 }
 
 /** Updates the permissions of every running Sentinel's clients, so that a change needs no restart. */
-export async function provisionSentinels(site: Installation): Promise<void> {
-  for (const host of filterReachable(site, listHosts(site, 'sentinel'))) {
+export async function syncSentinelClientAcl(site: Installation): Promise<void> {
+  for (const host of filterReachable(site, listHostsRunningPart(site, 'sentinel'))) {
     using sentinel = await connect(site, 'sentinel', host);
     await sentinel.call('ACL', 'SETUSER', ...SENTINEL_CLIENT_ACL.split(' '));
   }

@@ -35,7 +35,7 @@ export function listMissingBuildTools(pins: readonly PinnedProgram[]): string[] 
  * Writes an archive with a folder for each program. Each program is downloaded or compiled only once.
  * @throws ColonnadeError `unavailable`, including when a download does not match its checksum
  */
-export async function packRuntime(
+export async function packShippedPrograms(
   archive: string,
   pins: readonly PinnedProgram[],
   report: ReportProgress,

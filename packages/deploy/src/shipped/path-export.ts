@@ -1,5 +1,5 @@
 import type { Installation } from '../installation.ts';
-import { getProgramFolder, RUNTIME_ROOT, type ShippedProgramName } from './pins.ts';
+import { getProgramFolder, SHIPPED_PROGRAMS_ROOT, type ShippedProgramName } from './pins.ts';
 
 /**
  * Returns a shell line that puts our copy of a program first on the PATH, where hooks and root key recipes find it too.
@@ -7,5 +7,7 @@ import { getProgramFolder, RUNTIME_ROOT, type ShippedProgramName } from './pins.
  */
 export function renderPathExport(site: Installation, host: string, name: ShippedProgramName): string {
   const pin = site.facts.get(host)?.shipped?.find((candidate) => candidate.name === name);
-  return pin === undefined ? '' : `export PATH=${RUNTIME_ROOT}/${getProgramFolder(pin)}/bin:"$PATH"\n`;
+  return pin === undefined
+    ? ''
+    : `export PATH=${SHIPPED_PROGRAMS_ROOT}/${getProgramFolder(pin)}/bin:"$PATH"\n`;
 }

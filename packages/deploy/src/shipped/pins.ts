@@ -4,7 +4,7 @@ import { NODE_PACKAGES, type NodePackage } from '../../../../scripts/bootstrap/n
 
 export const SHIPPED_PROGRAMS = ['node', 'nats-server'] as const;
 export const ARCHITECTURES = ['x64', 'arm64'] as const;
-export const RUNTIME_ROOT = '/opt/colonnade/runtime';
+export const SHIPPED_PROGRAMS_ROOT = '/opt/colonnade/runtime';
 
 export type ShippedProgramName = (typeof SHIPPED_PROGRAMS)[number];
 export type Architecture = (typeof ARCHITECTURES)[number];
@@ -21,7 +21,7 @@ export const getNodePackage = (arch: Architecture): NodePackage =>
 export const getPinnedVersion = ({ name, arch }: PinnedProgram): string =>
   name === 'node' ? getNodePackage(arch).version : NATS_MODULE.version;
 
-/** The name of a program's folder, both in an archive and in `RUNTIME_ROOT`. */
+/** The name of a program's folder, both in an archive and in `SHIPPED_PROGRAMS_ROOT`. */
 export const getProgramFolder = (pin: PinnedProgram): string => `${pin.name}-${getPinnedVersion(pin)}`;
 
 export const getRuntimeArchiveName = (version: string, arch: Architecture): string =>

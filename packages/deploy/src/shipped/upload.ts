@@ -3,18 +3,18 @@ import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { hasChecksum, hashAndVerify } from '../checksums.ts';
-import { buildLauncherScript, type Release } from '../hosts/release.ts';
+import { buildInstallCliLauncherScript, type ReleaseLocation } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { getErrorMessage } from '../text.ts';
-import { listMissingBuildTools, packRuntime } from './build.ts';
+import { listMissingBuildTools, packShippedPrograms } from './build.ts';
 import {
   type Architecture,
   getProgramFolder,
   getRuntimeArchiveName,
   type PinnedProgram,
-  RUNTIME_ROOT,
+  SHIPPED_PROGRAMS_ROOT,
 } from './pins.ts';
 
 export type ProgramUpload = PinnedProgram & { host: string };
@@ -30,7 +30,7 @@ export const listPendingUploads = ({ facts, hosts }: Installation): ProgramUploa
 const groupUploadsByArch = (site: Installation) => Map.groupBy(listPendingUploads(site), ({ arch }) => arch);
 
 /** An archive belongs next to the release or, if colonnade.yaml names none, next to that file. */
-const getArchivePath = (site: Installation, release: Release, arch: Architecture) =>
+const getArchivePath = (site: Installation, release: ReleaseLocation, arch: Architecture) =>
   path.join(
     release.archive ? path.dirname(release.archive) : site.dir,
     getRuntimeArchiveName(site.version, arch),
@@ -40,7 +40,10 @@ const getArchivePath = (site: Installation, release: Release, arch: Architecture
  * Checks that every pending program is in an intact archive, or can be built here.
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkRuntimeSources(site: Installation, release: Release): Promise<void> {
+export async function assertShippedProgramsAvailable(
+  site: Installation,
+  release: ReleaseLocation,
+): Promise<void> {
   const createRefusal = (reason: string) =>
     new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
   for (const [arch, uploads] of groupUploadsByArch(site)) {
@@ -61,7 +64,7 @@ export async function checkRuntimeSources(site: Installation, release: Release):
 }
 
 /** Unpacks the pending programs alongside earlier versions. No running process is affected. */
-export async function uploadRuntimes(site: Installation, release: Release): Promise<void> {
+export async function uploadShippedPrograms(site: Installation, release: ReleaseLocation): Promise<void> {
   for (const [arch, uploads] of groupUploadsByArch(site)) {
     await using staging = await createTempDir();
     const suppliedArchive = getArchivePath(site, release, arch);
@@ -69,7 +72,7 @@ export async function uploadRuntimes(site: Installation, release: Release): Prom
       ? suppliedArchive
       : path.join(staging.dir, path.basename(suppliedArchive));
     const pins = [...new Set(uploads.map(({ name }) => name))].map((name) => ({ name, arch }));
-    if (archive !== suppliedArchive) await packRuntime(archive, pins, site.print);
+    if (archive !== suppliedArchive) await packShippedPrograms(archive, pins, site.print);
     const uploadsByHost = [...Map.groupBy(uploads, ({ host }) => host)];
     await Promise.all(
       uploadsByHost.map(([host, hostUploads]) => unpack(site, host, hostUploads, archive, release)),
@@ -83,15 +86,15 @@ async function unpack(
   host: string,
   pins: readonly PinnedProgram[],
   archive: string,
-  release: Release,
+  release: ReleaseLocation,
 ): Promise<void> {
   const folders = pins.map(getProgramFolder);
-  const partial = `${RUNTIME_ROOT}/.partial`;
+  const partial = `${SHIPPED_PROGRAMS_ROOT}/.partial`;
   const script = `rm -rf ${partial}; mkdir -p ${partial}; cd ${partial}
 tar -xzf - --no-same-owner ${folders.join(' ')}
 ${pins.map((pin) => `${getProgramFolder(pin)}/bin/${pin.name} --version`).join('\n')}
-sync -f .; mv ${folders.join(' ')} ${RUNTIME_ROOT}; cd /; rmdir ${partial}
-if [ -d ${release.folder} ]; then ${buildLauncherScript(site, host, release)}; fi`;
+sync -f .; mv ${folders.join(' ')} ${SHIPPED_PROGRAMS_ROOT}; cd /; rmdir ${partial}
+if [ -d ${release.folder} ]; then ${buildInstallCliLauncherScript(site, host, release)}; fi`;
   site.print(`${host}: unpacking ${folders.join(', ')}`);
   await runOnHost(site, host, script, createReadStream(archive)).catch((error) => {
     site.signal.throwIfAborted();

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { type AptMirror, formatSources } from './mirror.ts';
+import { type AptMirror, formatAptSourcesList } from './mirror.ts';
 import { runCommand } from './tools.ts';
 
 export type AptOptions = {
@@ -83,7 +83,7 @@ async function prepareLists(dir: string, { mirror, dependencies }: AptOptions): 
     'APT::Update::Error-Mode=any',
   ];
   if (mirror) {
-    await writeFile(getPath('sources.list'), formatSources(mirror));
+    await writeFile(getPath('sources.list'), formatAptSourcesList(mirror));
     options.push(
       `Dir::Etc::sourcelist=${getPath('sources.list')}`,
       `Dir::Etc::sourceparts=${getPath('empty')}`,

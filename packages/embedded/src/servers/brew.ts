@@ -5,7 +5,11 @@ import type { InstallMethod } from './find-server.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
 /** Homebrew installs system-wide, so the cache holds only a link to the program. */
-export function createBrewMethod(program: string, env: NodeJS.ProcessEnv, formula = program): InstallMethod {
+export function createBrewInstallMethod(
+  program: string,
+  env: NodeJS.ProcessEnv,
+  formula = program,
+): InstallMethod {
   const install = async (dir: string) => {
     await runCommand('brew', ['install', '--quiet', formula], { env });
     const prefix = (await runCommand('brew', ['--prefix', formula], { env })).trim();

@@ -10,7 +10,7 @@ import { findOnPath, runCommand } from './tools.ts';
  * that sets the library path. It does not need root, and leaves the system's packages and package lists untouched.
  * @throws ColonnadeError `unavailable` if apt or a package is missing
  */
-export async function installDebianPackages(
+export async function unpackDebianPackages(
   name: string,
   packages: readonly string[],
   dir: string,

@@ -1,14 +1,14 @@
-import { createBrewMethod } from './brew.ts';
-import { installDebianPackages } from './debian.ts';
+import { createBrewInstallMethod } from './brew.ts';
+import { unpackDebianPackages } from './debian.ts';
 import {
   type FindServerOptions,
-  findServers,
+  findOrInstallServers,
   type InstallMethod,
   type ServerBinary,
-  type ServerSpec,
+  type ServerBinarySpec,
 } from './find-server.ts';
 import type { ManualInstall } from './install-advice.ts';
-import { type AptMirror, findMirror, formatReleaseName } from './mirror.ts';
+import { type AptMirror, findAptMirror, formatDistributionName } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
 const NAME = 'redis-server';
@@ -16,21 +16,21 @@ const SOURCE_URL = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
 /** Maps each release whose Redis is too old to the next one with Redis 7, which is signed with a key that it knows. */
 const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'noble', jammy: 'noble' };
 
-export const REDIS_SERVER_SPEC: ServerSpec = {
+export const REDIS_SERVER_SPEC: ServerBinarySpec = {
   name: NAME,
   minVersion: [7, 0],
   variable: 'COLONNADE_REDIS_SERVER',
   listInstallMethods: (env) => [
     createAptMethod(env),
     createCondaMethod(env),
-    createBrewMethod(NAME, env, 'redis'),
+    createBrewInstallMethod(NAME, env, 'redis'),
   ],
   getManualInstall,
 };
 
 /** @throws ColonnadeError `unavailable` with the command that installs it */
 export async function findRedisServer(options: FindServerOptions): Promise<ServerBinary> {
-  return (await findServers({ redis: REDIS_SERVER_SPEC }, options)).redis;
+  return (await findOrInstallServers({ redis: REDIS_SERVER_SPEC }, options)).redis;
 }
 
 function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
@@ -41,8 +41,8 @@ function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
       const mirror = await findLaterRelease(env);
       const options = { mirror, dependencies: mirror ? 'all' : 'missing' } as const;
       return {
-        label: `${mirror ? formatReleaseName(mirror) : 'apt'} (unpacked into the cache)`,
-        install: (dir) => installDebianPackages(NAME, [NAME, 'redis-tools'], dir, env, options),
+        label: `${mirror ? formatDistributionName(mirror) : 'apt'} (unpacked into the cache)`,
+        install: (dir) => unpackDebianPackages(NAME, [NAME, 'redis-tools'], dir, env, options),
       };
     },
   };
@@ -59,7 +59,7 @@ function createCondaMethod(env: NodeJS.ProcessEnv): InstallMethod {
 }
 
 async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<AptMirror | undefined> {
-  const mirror = await findMirror(env);
+  const mirror = await findAptMirror(env);
   const release = mirror && LATER_RELEASES[mirror.release];
   return mirror && release ? { ...mirror, release } : undefined;
 }

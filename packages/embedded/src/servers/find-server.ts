@@ -30,7 +30,7 @@ export type InstallMethod = {
   findInstaller: () => Promise<Installer | false>;
 };
 
-export type ServerSpec = {
+export type ServerBinarySpec = {
   name: string;
   /** The oldest supported version, as `[major, minor]`. */
   minVersion: readonly [number, number];
@@ -46,14 +46,14 @@ export type ServerSpec = {
  * take turns, so that progress never interrupts a question.
  * @throws ColonnadeError `unavailable` with every failure, and one command that installs all missing servers
  */
-export async function findServers<Key extends string>(
-  specs: Record<Key, ServerSpec>,
+export async function findOrInstallServers<Key extends string>(
+  specs: Record<Key, ServerBinarySpec>,
   { report, env = process.env }: FindServerOptions,
 ): Promise<Record<Key, ServerBinary>> {
   const binaries: Record<string, ServerBinary> = {};
   const lines: string[] = [];
   const manualInstalls: ManualInstall[] = [];
-  for (const [key, spec] of Object.entries<ServerSpec>(specs)) {
+  for (const [key, spec] of Object.entries<ServerBinarySpec>(specs)) {
     const result = (await findInstalled(spec, env)) ?? (await install(spec, env, report));
     if ('path' in result) {
       binaries[key] = result;
@@ -70,7 +70,10 @@ export async function findServers<Key extends string>(
   throw new ColonnadeError('unavailable', lines.join('\n'));
 }
 
-async function findInstalled(spec: ServerSpec, env: NodeJS.ProcessEnv): Promise<ServerBinary | undefined> {
+async function findInstalled(
+  spec: ServerBinarySpec,
+  env: NodeJS.ProcessEnv,
+): Promise<ServerBinary | undefined> {
   const configuredPath = env[spec.variable];
   if (configuredPath) return await useConfiguredBinary(spec, configuredPath);
   const cached = spec
@@ -88,7 +91,7 @@ async function findInstalled(spec: ServerSpec, env: NodeJS.ProcessEnv): Promise<
 }
 
 async function install(
-  spec: ServerSpec,
+  spec: ServerBinarySpec,
   env: NodeJS.ProcessEnv,
   report: ReportProgress,
 ): Promise<ServerBinary | { failures: string[] }> {
@@ -105,7 +108,7 @@ async function install(
   return { failures };
 }
 
-async function useConfiguredBinary(spec: ServerSpec, file: string): Promise<ServerBinary> {
+async function useConfiguredBinary(spec: ServerBinarySpec, file: string): Promise<ServerBinary> {
   const version = await readVersion(file);
   if (version && meetsMinVersion(version, spec.minVersion)) return { path: file, version };
   const problem = version ? `is version ${version}` : 'cannot be run';
@@ -116,7 +119,7 @@ async function useConfiguredBinary(spec: ServerSpec, file: string): Promise<Serv
 }
 
 async function runInstaller(
-  spec: ServerSpec,
+  spec: ServerBinarySpec,
   installer: Installer,
   dir: string,
   report: ReportProgress,

@@ -1,15 +1,15 @@
 export { type Child, type ChildOptions, type ExitStatus, startChild } from './child.ts';
-export { installDebianPackages } from './debian.ts';
+export { unpackDebianPackages } from './debian.ts';
 export { compileNatsServer, findNatsServer, NATS_MODULE, NATS_SERVER_SPEC } from './find-nats.ts';
 export { findRedisServer, REDIS_SERVER_SPEC } from './find-redis.ts';
-export { type FindServerOptions, findServers, type ServerBinary } from './find-server.ts';
+export { type FindServerOptions, findOrInstallServers, type ServerBinary } from './find-server.ts';
 export { findFreePort } from './free-port.ts';
-export { findMirror } from './mirror.ts';
+export { findAptMirror } from './mirror.ts';
 export { withProgress } from './progress.ts';
-export { getExtraRedisSettings } from './redis-config.ts';
+export { getValkeyCommandLogSettings } from './redis-config.ts';
 export { type NatsOptions, type NatsServer, startNats } from './start-nats.ts';
 export { type RedisOptions, type RedisServer, startRedis } from './start-redis.ts';
-export { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+export { createRestartableServer, type RunningServer, waitUntilReady } from './supervise.ts';
 export {
   findOnPath,
   getInstallerEnv,

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatSources, pickMirror } from './mirror.ts';
+import { formatAptSourcesList, pickAptMirror } from './mirror.ts';
 
 test("the distribution's mirror is told apart from vendors' repositories", () => {
   const vendor = 'stable main https://browser.example/';
-  assert.equal(pickMirror([vendor, '']), undefined);
-  const mirror = pickMirror([
+  assert.equal(pickAptMirror([vendor, '']), undefined);
+  const mirror = pickAptMirror([
     vendor,
     'jammy main https://vendor.example/',
     'jammy main http://mirror.example/',
@@ -14,7 +14,7 @@ test("the distribution's mirror is told apart from vendors' repositories", () =>
   assert.ok(mirror);
   const source = 'deb [signed-by=/usr/share/keyrings/ubuntu-archive-keyring.gpg] http://mirror.example/';
   assert.equal(
-    formatSources({ ...mirror, release: 'noble' }),
+    formatAptSourcesList({ ...mirror, release: 'noble' }),
     `${source} noble main universe\n${source} noble-updates main universe\n`,
   );
 });

@@ -18,16 +18,16 @@ const DISTRIBUTIONS = {
 };
 
 /** Finds the distribution's mirror in apt's sources, which also works on derivatives such as Linux Mint. */
-export async function findMirror(env: NodeJS.ProcessEnv): Promise<AptMirror | undefined> {
+export async function findAptMirror(env: NodeJS.ProcessEnv): Promise<AptMirror | undefined> {
   if (!isOnPath('apt-get', env)) return undefined;
   const query = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(COMPONENT) $(REPO_URI)'];
   const [result] = await Promise.allSettled([runCommand('apt-get', query, { env })]);
   // Broken sources must not rule out the other installers. An install with apt reports them.
-  return result.status === 'fulfilled' ? pickMirror(result.value.split('\n')) : undefined;
+  return result.status === 'fulfilled' ? pickAptMirror(result.value.split('\n')) : undefined;
 }
 
 /** @param sources lines of the form "RELEASE COMPONENT URL" */
-export function pickMirror(sources: readonly string[]): AptMirror | undefined {
+export function pickAptMirror(sources: readonly string[]): AptMirror | undefined {
   const mirrors = sources.flatMap((line): AptMirror[] => {
     const [release = '', component, url = ''] = line.split(' ');
     const distribution = DISTRIBUTIONS.ubuntu.releases.includes(release) ? 'ubuntu' : 'debian';
@@ -44,7 +44,7 @@ export function pickMirror(sources: readonly string[]): AptMirror | undefined {
 }
 
 /** Returns the lines of a sources.list that trusts only the distribution's own keys. */
-export function formatSources({ distribution, release, components, url }: AptMirror): string {
+export function formatAptSourcesList({ distribution, release, components, url }: AptMirror): string {
   const keyring = `/usr/share/keyrings/${distribution}-archive-keyring.gpg`;
   // Debian folds its fixes into the release itself, while Ubuntu never changes one.
   const suites = distribution === 'ubuntu' ? [release, `${release}-updates`] : [release];
@@ -53,6 +53,6 @@ export function formatSources({ distribution, release, components, url }: AptMir
     .join('');
 }
 
-export function formatReleaseName({ distribution, release }: AptMirror): string {
+export function formatDistributionName({ distribution, release }: AptMirror): string {
   return `${distribution === 'debian' ? 'Debian' : 'Ubuntu'} ${release}`;
 }

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getCACertificates } from 'node:tls';
-import { installDebianPackages } from './debian.ts';
+import { unpackDebianPackages } from './debian.ts';
 import { findOnPath, runCommand } from './tools.ts';
 
 /** A Python that has pip, and the environment to run it in. */
@@ -22,7 +22,7 @@ export async function findPip(env: NodeJS.ProcessEnv): Promise<Pip | undefined> 
 
 /** Unpacks the distribution's Python and pip into `dir`, whichever parts of them the system already has. */
 export async function unpackPip(dir: string, baseEnv: NodeJS.ProcessEnv): Promise<Pip> {
-  await installDebianPackages('python3', ['python3-pip'], dir, baseEnv, { dependencies: 'all' });
+  await unpackDebianPackages('python3', ['python3-pip'], dir, baseEnv, { dependencies: 'all' });
   const home = path.join(dir, 'root', 'usr');
   const env: NodeJS.ProcessEnv = {
     ...baseEnv,

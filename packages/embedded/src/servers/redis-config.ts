@@ -58,7 +58,7 @@ export function renderRedisConfig({
  * large requests and replies.
  * @param version the output of `redis-server --version`, or an image name
  */
-export function getExtraRedisSettings(version: string): string[] {
+export function getValkeyCommandLogSettings(version: string): string[] {
   const hasCommandLog =
     /valkey/iu.test(version) && !/(?:v=|:)(?:7\b|8\.0\b)/u.test(version.replace(/ sha=.*/su, ''));
   return hasCommandLog ? ['commandlog-request-larger-than -1', 'commandlog-reply-larger-than -1'] : [];

@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type StopSignal, startChild } from './child.ts';
 import { findFreePort } from './free-port.ts';
-import { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+import { createRestartableServer, type RunningServer, waitUntilReady } from './supervise.ts';
 import type { ReportProgress } from './tools.ts';
 
 export type NatsOptions = {
@@ -37,7 +37,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
   const start = (requestedPort: number) => launch(options, storeDir, requestedPort);
   const { child, port, logFile } = await start(options.port || (await findFreePort()));
-  const server = superviseServer(child, logFile, async () => (await start(port)).child);
+  const server = createRestartableServer(child, logFile, async () => (await start(port)).child);
   return Object.defineProperties(server, {
     url: { value: `nats://127.0.0.1:${port}`, enumerable: true },
     port: { value: port, enumerable: true },

@@ -3,8 +3,8 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from './child.ts';
 import { findFreePort } from './free-port.ts';
-import { getExtraRedisSettings, renderRedisAcl, renderRedisConfig } from './redis-config.ts';
-import { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+import { getValkeyCommandLogSettings, renderRedisAcl, renderRedisConfig } from './redis-config.ts';
+import { createRestartableServer, type RunningServer, waitUntilReady } from './supervise.ts';
 import { type ReportProgress, runCommand } from './tools.ts';
 
 export type RedisOptions = {
@@ -53,7 +53,7 @@ export async function startRedis(options: RedisOptions): Promise<RedisServer> {
   await writeFile(path.join(dir, 'users.acl'), acl, { mode: 0o600 });
   const port = options.port || (await findFreePort());
   const start = () => launch(options, port);
-  const server = superviseServer(await start(), path.join(dir, 'redis.log'), start);
+  const server = createRestartableServer(await start(), path.join(dir, 'redis.log'), start);
   return Object.defineProperties(server, {
     url: { value: `redis://${host}:${port}`, enumerable: true },
     host: { value: host, enumerable: true },
@@ -68,9 +68,10 @@ async function launch(options: RedisOptions, port: number) {
   const { dir, unixSocket, maxMemoryMb = 256, extraConfig = '' } = options;
   const configFile = path.join(dir, 'redis.conf');
   const aclFile = path.join(dir, 'users.acl');
-  const extra = [...getExtraRedisSettings(await runCommand(options.binary, ['--version'])), extraConfig].join(
-    '\n',
-  );
+  const extra = [
+    ...getValkeyCommandLogSettings(await runCommand(options.binary, ['--version'])),
+    extraConfig,
+  ].join('\n');
   const text = renderRedisConfig({ dir, aclFile, port, unixSocket, maxMemoryMb, extra });
   await writeFile(configFile, text, { mode: 0o600 });
   const logFile = path.join(dir, 'redis.log');

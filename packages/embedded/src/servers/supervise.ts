@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import type { Child, ExitStatus } from './child.ts';
 import type { ReportProgress } from './tools.ts';
-import { waitUntilStopped } from './wait-until-stopped.ts';
+import { waitUntilSuspended } from './wait-until-stopped.ts';
 
 /** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {
@@ -27,7 +27,7 @@ const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
 ]);
 
 /** Wraps a running child so that it can be restarted with `startAgain`. */
-export function superviseServer(
+export function createRestartableServer(
   initialChild: Child,
   logFile: string,
   startAgain: () => Promise<Child>,
@@ -43,7 +43,7 @@ export function superviseServer(
       if (TERMINATING_SIGNALS.has(signal)) expectedExits.add(child);
       child.signal(signal);
       if (TERMINATING_SIGNALS.has(signal)) await child.exited;
-      if (signal === 'SIGSTOP') await waitUntilStopped(child.pid);
+      if (signal === 'SIGSTOP') await waitUntilSuspended(child.pid);
     },
     restart: async () => {
       expectedExits.add(child);
@@ -77,7 +77,7 @@ const REPORT_INTERVAL_MS = 10_000;
 /**
  * Returns a function to call while polling. It passes the elapsed seconds to `onProgress`, at most once every ten seconds.
  */
-export function createProgressReporter(onProgress: (seconds: number) => void): () => void {
+export function createElapsedTimeReporter(onProgress: (seconds: number) => void): () => void {
   const startedMs = performance.now();
   let nextMs = REPORT_INTERVAL_MS;
   return () => {
@@ -99,7 +99,7 @@ export async function waitUntilReady<T>(
   probe: () => Promise<T | undefined>,
   { limitMs = Number.POSITIVE_INFINITY, report = () => {} }: WaitOptions = {},
 ): Promise<T> {
-  const reportProgress = createProgressReporter((seconds) =>
+  const reportProgress = createElapsedTimeReporter((seconds) =>
     report(`${name} is still starting after ${seconds} s; its log: ${logFile}`),
   );
   let result: T | undefined;

@@ -8,7 +8,7 @@ const NOT_RUNNING = /\) [TZX] [^)]*$/u;
  * Waits until none of a process's threads is running. On Linux, threads keep running briefly after SIGSTOP and may
  * still respond. Returns immediately if the process has exited or the system has no `/proc`.
  */
-export async function waitUntilStopped(pid: number): Promise<void> {
+export async function waitUntilSuspended(pid: number): Promise<void> {
   while (await isRunning(pid)) await delay(2);
 }
 

@@ -1,4 +1,4 @@
-import { encodeTree, type FileRecord, type FileScope, zCollectionRule } from '@colonnade/contracts';
+import { type EstateFileRecord, encodeTree, type FileScope, zCollectionRule } from '@colonnade/contracts';
 import {
   asOutlineYaml,
   editOutlineYaml,
@@ -9,22 +9,22 @@ import {
   ValueError,
   type ValueObject,
   valuesEqual,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value';
 import { describeFieldPath, encodeOutlineKey } from '@colonnade/value/outline';
 import type { FileProblem } from '../problem.ts';
 import { BYTE_ORDER_MARK } from './read-file.ts';
 import {
   type EstateFolder,
-  getSectionEntries,
-  isMainFile,
+  getPillarSectionEntries,
+  isScopeMainFile,
   PILLAR_SECTIONS,
   SCOPE_FIELDS,
   type ScopeFiles,
 } from './read-folder.ts';
 import { buildSchemaEntry, preserveSchemaSpelling } from './schemas.ts';
-import { getDeclaredId, getScopeStem } from './scope-paths.ts';
-import { FOLDER_VERSION, INITIAL_SETTINGS_YAML, SETTINGS_FILE } from './settings.ts';
+import { getIdToDeclare, getScopePathStem } from './scope-paths.ts';
+import { FOLDER_FORMAT_VERSION, INITIAL_SETTINGS_YAML, SETTINGS_FILE } from './settings.ts';
 
 type Section = (typeof PILLAR_SECTIONS)[number];
 type Members = Map<string, Value>;
@@ -33,20 +33,20 @@ type Members = Map<string, Value>;
 type DesiredScope = { scope: FileScope; fields: Members } & Record<Section, Members>;
 
 /** The new contents of each changed file, or undefined for a file to delete. */
-export type PullChanges = { texts: Map<string, string | undefined>; problems: FileProblem[] };
+export type PullFileChanges = { texts: Map<string, string | undefined>; problems: FileProblem[] };
 
 /**
  * Updates a folder's files to match the estate. Existing pillars stay in their files, and new ones are appended to the
  * scope's main file.
  * @param folder the result of reading `texts`, which must have no problems
  */
-export function computePull(
+export function computePullFileChanges(
   texts: ReadonlyMap<string, string>,
   folder: EstateFolder,
-  records: readonly FileRecord[],
+  records: readonly EstateFileRecord[],
   { repository, seen, drifted }: { repository: string | undefined; seen: number; drifted: boolean },
-): PullChanges {
-  const result: PullChanges = { texts: new Map(), problems: [] };
+): PullFileChanges {
+  const result: PullFileChanges = { texts: new Map(), problems: [] };
   const desiredByStem = groupByScope(records);
   for (const stem of new Set([...folder.scopes.keys(), ...desiredByStem.keys()])) {
     const { files = [], scope } =
@@ -60,7 +60,7 @@ export function computePull(
       const after = contents?.get(file);
       if (after === undefined) result.texts.set(file, undefined);
       else if (before === undefined) result.texts.set(file, outlineToFileYaml(after));
-      else if (!valuesIdentical(before, after)) rewrite(result, file, texts.get(file) ?? '', after);
+      else if (!valuesEqualWithKeyOrder(before, after)) rewrite(result, file, texts.get(file) ?? '', after);
     }
   }
   // A plan rejects a folder that contains only its settings, because that is what a failed checkout looks like.
@@ -77,12 +77,16 @@ export function computePull(
 
 function buildSettings(text: string, repository: string | undefined, seen: number): ValueObject {
   const repositoryField = repository === undefined ? {} : { repository };
-  const updates = Object.entries({ version: BigInt(FOLDER_VERSION), ...repositoryField, seen: BigInt(seen) });
+  const updates = Object.entries({
+    version: BigInt(FOLDER_FORMAT_VERSION),
+    ...repositoryField,
+    seen: BigInt(seen),
+  });
   return toOrderedObject([...orderedEntries(readMapping(text)), ...updates]);
 }
 
 function buildEmptyScope(scope: FileScope): DesiredScope {
-  const id = getDeclaredId(scope);
+  const id = getIdToDeclare(scope);
   return {
     scope,
     fields: new Map(id === undefined ? [] : [['id', id]]),
@@ -91,11 +95,11 @@ function buildEmptyScope(scope: FileScope): DesiredScope {
   };
 }
 
-function groupByScope(records: readonly FileRecord[]): Map<string, DesiredScope> {
+function groupByScope(records: readonly EstateFileRecord[]): Map<string, DesiredScope> {
   const desiredByStem = new Map<string, DesiredScope>();
   for (const record of records) {
     const scope = 'scope' in record ? record.scope : record;
-    const stem = getScopeStem(scope);
+    const stem = getScopePathStem(scope);
     const desired = desiredByStem.get(stem) ?? buildEmptyScope(scope);
     desiredByStem.set(stem, desired);
     if (record.kind === 'pillar')
@@ -127,7 +131,7 @@ function distribute(
   desired: DesiredScope,
 ): Map<string, ValueObject> {
   const remaining = { pillars: new Map(desired.pillars), hidden: new Map(desired.hidden) };
-  const main = files.find((scopeFile) => isMainFile(stem, scopeFile));
+  const main = files.find((scopeFile) => isScopeMainFile(stem, scopeFile));
   const contents = new Map<string, ValueObject>();
   for (const { file, content } of files.filter((scopeFile) => scopeFile !== main)) {
     const after = withSections(content, content, (section) =>
@@ -143,7 +147,7 @@ function distribute(
   const hasContent =
     countPillars(after) > 0 || desired.fields.has('collections') || desired.fields.has('schemas');
   const isNeeded = desired.scope.kind === 'collection' || (desired.fields.has('id') && contents.size > 0);
-  const shouldKeep = main !== undefined && (stem === 'base' || valuesIdentical(before, after));
+  const shouldKeep = main !== undefined && (stem === 'base' || valuesEqualWithKeyOrder(before, after));
   if (hasContent || isNeeded || shouldKeep)
     contents.set(
       `${stem}.yaml`,
@@ -158,7 +162,7 @@ function takeExistingPillars(
   remaining: Record<Section, Members>,
   section: Section,
 ): [string, Value][] {
-  return getSectionEntries(content, section).flatMap(([key]) => {
+  return getPillarSectionEntries(content, section).flatMap(([key]) => {
     const form = remaining[section].get(key);
     remaining[section].delete(key);
     return form === undefined ? [] : [[key, form]];
@@ -166,7 +170,7 @@ function takeExistingPillars(
 }
 
 function countPillars(content: ValueObject): number {
-  return PILLAR_SECTIONS.reduce((sum, section) => sum + getSectionEntries(content, section).length, 0);
+  return PILLAR_SECTIONS.reduce((sum, section) => sum + getPillarSectionEntries(content, section).length, 0);
 }
 
 function withSections(
@@ -178,7 +182,7 @@ function withSections(
   for (const section of PILLAR_SECTIONS) {
     const pillars = getPillars(section);
     if (pillars.length > 0) members.set(section, toOrderedObject(pillars));
-    else if (getSectionEntries(before, section).length > 0) members.delete(section);
+    else if (getPillarSectionEntries(before, section).length > 0) members.delete(section);
   }
   return toOrderedObject(members);
 }
@@ -206,15 +210,20 @@ function withFields(content: ValueObject, { scope, fields }: DesiredScope): Valu
 }
 
 /** Changing an anchor also changes its aliases, so a second edit is needed to restore their values. */
-function rewrite({ texts, problems }: PullChanges, file: string, rawText: string, after: ValueObject): void {
+function rewrite(
+  { texts, problems }: PullFileChanges,
+  file: string,
+  rawText: string,
+  after: ValueObject,
+): void {
   const bom = rawText.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
   const edited = editTwice(rawText.slice(bom.length), after);
   if (edited !== undefined) return void texts.set(file, bom + edited);
   const before = readMapping(rawText);
   const names = PILLAR_SECTIONS.flatMap((section) => {
-    const desired = new Map(getSectionEntries(after, section));
-    return getSectionEntries(before, section).filter(
-      ([key, form]) => !desired.has(key) || !valuesIdentical(form, desired.get(key) ?? null),
+    const desired = new Map(getPillarSectionEntries(after, section));
+    return getPillarSectionEntries(before, section).filter(
+      ([key, form]) => !desired.has(key) || !valuesEqualWithKeyOrder(form, desired.get(key) ?? null),
     );
   }).map(([key]) => describeFieldPath([key]));
   const subject = names.join(', ') || 'it';
@@ -228,7 +237,7 @@ function rewrite({ texts, problems }: PullChanges, file: string, rawText: string
 function editTwice(text: string, after: ValueObject): string | undefined {
   try {
     const edited = editOutlineYaml(editOutlineYaml(text, after), after);
-    return valuesIdentical(readMapping(edited), after) ? edited : undefined;
+    return valuesEqualWithKeyOrder(readMapping(edited), after) ? edited : undefined;
   } catch (error) {
     if (error instanceof ValueError) return undefined;
     throw error;

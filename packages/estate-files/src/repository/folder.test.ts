@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeOrdered, zFileRecord } from '@colonnade/contracts';
-import { computePull } from './compute-pull.ts';
+import { encodeOrdered, zEstateFileRecord } from '@colonnade/contracts';
+import { computePullFileChanges } from './compute-pull.ts';
 import { readEstateFolder } from './read-folder.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -11,12 +11,13 @@ const CLEAN: Files = { 'estate.yaml': 'version: 1\nseen: 3\n', 'collections/web.
 
 const read = (files: Files) => readEstateFolder(new Map(Object.entries(files)));
 const readRecords = (files: Files) => read(files).records.map(({ record }) => record);
-const readLines = (files: Files) => readRecords(files).map((record) => encodeOrdered(zFileRecord, record));
+const readLines = (files: Files) =>
+  readRecords(files).map((record) => encodeOrdered(zEstateFileRecord, record));
 
 /** Returns the changes that a pull from `estate` makes to `files`. */
 function pull(files: Files, estate: Files) {
   const state = { repository: undefined, seen: 3, drifted: false };
-  const { texts, problems } = computePull(
+  const { texts, problems } = computePullFileChanges(
     new Map(Object.entries(files)),
     read(files),
     readRecords(estate),

@@ -1,4 +1,4 @@
-import { isMapping, orderedEntries, type Value, valuesIdentical } from '@colonnade/value';
+import { isMapping, orderedEntries, type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { getMarkerTag, isMarker } from '@colonnade/value/outline';
 import { parseEstateFile } from './read-file.ts';
 
@@ -45,7 +45,7 @@ function isSealed(value: Value): boolean {
 }
 
 function isSame(a: Value | undefined, b: Value | undefined): boolean {
-  return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
+  return a === undefined || b === undefined ? a === b : valuesEqualWithKeyOrder(a, b);
 }
 
 function toMemberMap(value: Value = null): Map<string, Value> | undefined {

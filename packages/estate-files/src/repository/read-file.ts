@@ -2,7 +2,7 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asOutlineYaml,
   createKeyLineFinder,
-  describeRespelling,
+  describeNormalizedScalar,
   parseUserInput,
   ValueError,
   type ValueObject,
@@ -48,7 +48,7 @@ export function parseEstateFile(
       notes.push({
         file,
         line: respelling.line,
-        reason: `warning: ${describeRespelling(respelling, 'perhaps')}`,
+        reason: `warning: ${describeNormalizedScalar(respelling, 'perhaps')}`,
         respelling,
       });
     return { file, content: value, findLine: createLineFinder(text) };

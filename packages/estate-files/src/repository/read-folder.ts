@@ -1,13 +1,13 @@
 import {
   ColonnadeError,
   decodeTree,
-  type FileRecord,
+  type EstateFileRecord,
   type FileScope,
   formatFileScope,
   getMergeOptionsWarnings,
-  getRuleWarnings,
+  getSubnetPatternWarnings,
   LIMITS,
-  zFileRecord,
+  zEstateFileRecord,
   zFileScope,
   zPillarName,
 } from '@colonnade/contracts';
@@ -23,7 +23,12 @@ import { decodeOutlineKey, describeFieldPath } from '@colonnade/value/outline';
 import { isPlainMapping } from '../read-sls.ts';
 import { type FileFindings, type ParsedFile, parseEstateFile, runFileCheck } from './read-file.ts';
 import { getSchemaEntries, parseSchemaEntry } from './schemas.ts';
-import { classifyEstateFile, getScopeStem, hasDerivedName, parseScopeStem } from './scope-paths.ts';
+import {
+  classifyEstateFile,
+  getScopePathStem,
+  hasHashedFileName,
+  parseScopePathStem,
+} from './scope-paths.ts';
 import { type FolderSettings, zFolderSettings } from './settings.ts';
 
 export const PILLAR_SECTIONS = ['pillars', 'hidden'] as const;
@@ -37,7 +42,7 @@ export const SCOPE_FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>
 
 /** A record and its location in the folder. For a pillar, `line` can also locate a field. */
 export type LocatedRecord = {
-  record: FileRecord;
+  record: EstateFileRecord;
   file: string;
   findLine(field?: readonly string[]): number | undefined;
 };
@@ -89,22 +94,22 @@ export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFold
   return { ...findings, settings, scopes, records };
 }
 
-export function isMainFile(stem: string, { file }: Pick<ParsedFile, 'file'>): boolean {
+export function isScopeMainFile(stem: string, { file }: Pick<ParsedFile, 'file'>): boolean {
   return file === `${stem}.yaml`;
 }
 
 function findScope(stem: string, first: ParsedFile): FileScope {
-  const hasMain = isMainFile(stem, first);
+  const hasMain = isScopeMainFile(stem, first);
   const declaredId = hasMain ? first.content.id : undefined;
   if (declaredId !== undefined && typeof declaredId !== 'string')
     throw createRefusal('id: must be a string; put it in quotes');
-  if (!hasMain && (hasDerivedName(stem) || stem.startsWith('collections/')))
+  if (!hasMain && (hasHashedFileName(stem) || stem.startsWith('collections/')))
     throw createRefusal(`its folder needs the main file ${stem}.yaml`);
-  if (declaredId === undefined && hasDerivedName(stem))
+  if (declaredId === undefined && hasHashedFileName(stem))
     throw createRefusal('the scope cannot be derived from the file name; add "id"');
-  const scope = decodeTree(zFileScope, parseScopeStem(stem, declaredId));
-  if (getScopeStem(scope) === stem) return scope;
-  const pathHint = `the file for ${formatFileScope(scope)} is ${getScopeStem(scope)}.yaml`;
+  const scope = decodeTree(zFileScope, parseScopePathStem(stem, declaredId));
+  if (getScopePathStem(scope) === stem) return scope;
+  const pathHint = `the file for ${formatFileScope(scope)} is ${getScopePathStem(scope)}.yaml`;
   if (declaredId !== undefined || stem === 'envs/base') throw createRefusal(pathHint);
   const lowercaseHint =
     stem.toLowerCase() === stem
@@ -126,7 +131,7 @@ function buildRecords(
       for (const warning of warnings)
         notes.push({ file, line: findLine(path), reason: `warning: ${warning}` });
     };
-    const isMain = isMainFile(stem, parsedFile);
+    const isMain = isScopeMainFile(stem, parsedFile);
     const knownKeys = [...(isMain ? SCOPE_FIELDS[scope.kind] : []), ...PILLAR_SECTIONS];
     for (const key of orderedKeys(content).filter((candidate) => !knownKeys.includes(candidate))) {
       const reason = `${describeFieldPath([key])} is not one of ${knownKeys.join(', ')}; put pillars under "pillars"`;
@@ -138,11 +143,11 @@ function buildRecords(
         : undefined;
     if (scopeRecord !== undefined) records.push({ record: scopeRecord, file, findLine: () => undefined });
     if (scopeRecord?.kind === 'collection' && scopeRecord.rule)
-      warn(['rule'], getRuleWarnings(scopeRecord.rule));
+      warn(['rule'], getSubnetPatternWarnings(scopeRecord.rule));
     if (knownKeys.includes('schemas')) records.push(...buildSchemaRecords(scope, parsedFile, problems));
     for (const section of PILLAR_SECTIONS) {
       const pillars =
-        runFileCheck(parsedFile, problems, () => getSectionEntries(content, section), [section]) ?? [];
+        runFileCheck(parsedFile, problems, () => getPillarSectionEntries(content, section), [section]) ?? [];
       for (const [key, form] of pillars) {
         const path = [section, String(decodeOutlineKey(key))];
         const name = runFileCheck(
@@ -187,20 +192,20 @@ function buildSchemaRecords(
  * Returns undefined for an environment, which has no record of its own.
  * @throws ColonnadeError
  */
-function buildScopeRecord(scope: FileScope, content: ValueObject): FileRecord | undefined {
+function buildScopeRecord(scope: FileScope, content: ValueObject): EstateFileRecord | undefined {
   if (scope.kind === 'env') return undefined;
   const declaredFields = orderedEntries(content).filter(
     ([key, value]) => value !== null && key !== 'schemas' && SCOPE_FIELDS[scope.kind].includes(key),
   );
   const defaults = scope.kind === 'minion' ? { collections: [] } : { name: scope.id };
   return decodeTree(
-    zFileRecord,
+    zEstateFileRecord,
     toOrderedObject([...Object.entries(defaults), ...declaredFields, ...Object.entries(scope)]),
-  ) as FileRecord;
+  ) as EstateFileRecord;
 }
 
 /** @throws ColonnadeError */
-export function getSectionEntries(
+export function getPillarSectionEntries(
   content: ValueObject,
   section: (typeof PILLAR_SECTIONS)[number],
 ): [string, Value][] {

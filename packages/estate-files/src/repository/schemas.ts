@@ -1,7 +1,7 @@
 import {
   ColonnadeError,
   decodeTree,
-  type FileRecord,
+  type EstateFileRecord,
   type FileScope,
   type SchemaRequirements,
   zPillarName,
@@ -35,7 +35,7 @@ export function getSchemaEntries(scope: FileScope, { schemas = null }: ValueObje
 }
 
 /** @throws ColonnadeError */
-export function parseSchemaEntry(scope: FileScope, key: string, definition: Value): FileRecord {
+export function parseSchemaEntry(scope: FileScope, key: string, definition: Value): EstateFileRecord {
   const name = decodeOutlineKey(key);
   if (typeof name !== 'string') throw createRefusal(`the name ${name} is a number; put it in quotes`);
   const createSchemaError = (reason: string) =>

@@ -22,15 +22,15 @@ function toFileName(id: string): string {
 }
 
 /** The path of a scope's main file, without `.yaml`. Additional files go in a folder of the same name. */
-export function getScopeStem(scope: FileScope): string {
+export function getScopePathStem(scope: FileScope): string {
   if (scope.kind === 'minion') return `minions/${toFileName(scope.master)}/${toFileName(scope.id)}`;
   if (scope.kind === 'collection') return `collections/${toFileName(scope.id)}`;
   return scope.id === 'base' ? 'base' : `envs/${toFileName(scope.id)}`;
 }
 
 /** Returns the `id` that a file must declare, if the ID can't be derived from its path. */
-export function getDeclaredId(scope: FileScope): string | undefined {
-  if (!getScopeStem(scope).includes('~')) return undefined;
+export function getIdToDeclare(scope: FileScope): string | undefined {
+  if (!getScopePathStem(scope).includes('~')) return undefined;
   return scope.kind === 'minion' ? `${scope.master}/${scope.id}` : scope.id;
 }
 
@@ -38,7 +38,7 @@ export function getDeclaredId(scope: FileScope): string | undefined {
  * Returns the scope for a stem, without validating it.
  * @param declaredId the `id` declared in the scope's file
  */
-export function parseScopeStem(stem: string, declaredId?: string): FileScope {
+export function parseScopePathStem(stem: string, declaredId?: string): FileScope {
   const [top = '', ...names] = stem.split('/');
   const id = declaredId ?? names.join('/');
   if (top === 'base') return { kind: 'env', id: declaredId ?? top };
@@ -47,7 +47,7 @@ export function parseScopeStem(stem: string, declaredId?: string): FileScope {
   return { kind: 'minion', master, id: rest.join('/') };
 }
 
-export function hasDerivedName(stem: string): boolean {
+export function hasHashedFileName(stem: string): boolean {
   return stem.split('/').some((name) => DERIVED_NAME.test(name));
 }
 

@@ -6,8 +6,8 @@ export const SETTINGS_FILE = 'estate.yaml';
  * Marks the folder of a repository that owns only part of the estate. It is a file of its own, because earlier releases
  * refuse an unknown setting but ignore a Markdown file.
  */
-export const PARTIAL_FILE = 'PARTIAL.md';
-export const FOLDER_VERSION = 1;
+export const PARTIAL_ESTATE_MARKER_FILE = 'PARTIAL.md';
+export const FOLDER_FORMAT_VERSION = 1;
 
 const zPaths = z.array(z.string()).nullish();
 
@@ -15,8 +15,8 @@ const zPaths = z.array(z.string()).nullish();
 export const zFolderSettings = z.strictObject({
   version: int()
     .refine(
-      (version) => version === FOLDER_VERSION,
-      `must be ${FOLDER_VERSION}; a later release wrote this folder`,
+      (version) => version === FOLDER_FORMAT_VERSION,
+      `must be ${FOLDER_FORMAT_VERSION}; a later release wrote this folder`,
     )
     .optional(),
   repository: zRepositoryId.optional(),
@@ -30,6 +30,6 @@ export const zFolderSettings = z.strictObject({
 export type FolderSettings = z.output<typeof zFolderSettings>;
 
 export const INITIAL_SETTINGS_YAML = `# "colonnade pull" sets seen. The other settings are yours.
-version: ${FOLDER_VERSION}
+version: ${FOLDER_FORMAT_VERSION}
 max_deletions: ${DEFAULT_MAX_DELETIONS}
 `;

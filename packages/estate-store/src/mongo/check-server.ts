@@ -1,10 +1,10 @@
 // Checks a MongoDB's version, topology and limits, and the user's privileges, before the first operation.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Db, Document } from 'mongodb';
-import { ignoreRefusal, waitForLogin } from './errors.ts';
+import { ignoreServerError, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
 import { comparePrivileges } from './privileges.ts';
-import type { RoleCommand } from './roles.ts';
+import type { CreateRoleCommand } from './roles.ts';
 
 /** MongoDB 5.0, which allows `$` in the names of nested fields. */
 const MIN_WIRE_VERSION = 13;
@@ -14,7 +14,7 @@ const DOCUMENT_BYTES = 16 * 1024 * 1024;
  * @param role the privileges to warn about. Their lack is not an error, because earlier releases' roles still work
  * @throws ColonnadeError `misconfigured` with every problem; or the driver's error
  */
-export async function checkServer(db: Db, options: MongoOptions, role?: RoleCommand): Promise<void> {
+export async function checkServer(db: Db, options: MongoOptions, role?: CreateRoleCommand): Promise<void> {
   // The driver connects automatically only once, so it would stay closed if the server was down at first use.
   await waitForLogin(db.client.connect());
   const hello = await db.command({ hello: 1 });
@@ -49,8 +49,8 @@ function listRisks({ arbiters = [], hosts = [], maxBsonObjectSize }: Document, i
   ].filter((risk) => risk !== false);
 }
 
-async function checkPrivileges(db: Db, user: string, role: RoleCommand): Promise<string[]> {
-  const { missing = [] } = (await comparePrivileges(db, role).catch(ignoreRefusal)) ?? {};
+async function checkPrivileges(db: Db, user: string, role: CreateRoleCommand): Promise<string[]> {
+  const { missing = [] } = (await comparePrivileges(db, role).catch(ignoreServerError)) ?? {};
   if (missing.length === 0) return [];
   const groups = Array.from(
     Map.groupBy(missing, ({ actions }) => actions.join(', ')),

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/bookkeeping.ts';
-import type { ClaimMarks } from '../rules/claims.ts';
+import type { LastClaimTicks } from '../rules/claims.ts';
 import type { ClockState } from '../rules/clock.ts';
 import { assertSchemaSupported, REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
@@ -10,7 +10,7 @@ import { SCHEMA_VERSION } from './schema.ts';
 
 /** Every MongoDB writer updates the clock, so state that all writers must respect is stored in the same document. */
 export type MongoClockState = ClockState &
-  ClaimMarks & { closedKids: readonly string[]; hasReviews: boolean };
+  LastClaimTicks & { closedKids: readonly string[]; hasReviews: boolean };
 
 /**
  * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.

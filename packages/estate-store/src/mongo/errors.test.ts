@@ -11,8 +11,8 @@ import {
 } from 'mongodb';
 import {
   getDuplicateKeyFields,
-  isConflict,
   isRetryable,
+  isWriteConflict,
   staleReadError,
   toMongoStoreError,
 } from './errors.ts';
@@ -73,7 +73,7 @@ test('distinguishes retryable errors from permanent ones', () => {
   for (const error of [serverError(11000), new ColonnadeError('unavailable', 'x'), undefined]) {
     assert.ok(!isRetryable(error));
   }
-  assert.ok(isConflict(serverError(112)) && !isConflict(serverError(11000)));
+  assert.ok(isWriteConflict(serverError(112)) && !isWriteConflict(serverError(11000)));
 });
 
 test('a duplicate key error identifies its index', () => {

@@ -152,17 +152,17 @@ export function isCommitUnknown(error: unknown): boolean {
 }
 
 /** Another transaction has written the same document. */
-export function isConflict(error: unknown): boolean {
+export function isWriteConflict(error: unknown): boolean {
   return [WRITE_CONFLICT, LOCK_TIMEOUT].includes(getErrorCode(error));
 }
 
 /** Whether the server ended the transaction mid-operation because it was too old. The driver does not retry this. */
-export function isLifetimeExceeded(error: unknown): boolean {
+export function isTransactionExpired(error: unknown): boolean {
   return getErrorCode(error) === LIFETIME_EXCEEDED;
 }
 
 /** Whether the server aborted the transaction, as it does after a minute. */
-export function isAborted(error: unknown): boolean {
+export function isTransactionAborted(error: unknown): boolean {
   return ABORTED_CODES.includes(getErrorCode(error));
 }
 
@@ -193,7 +193,7 @@ export async function waitForLogin(connecting: Promise<unknown>): Promise<void> 
 }
 
 /** Handles the failure of an optional command, which a role or a hosted server may not allow. */
-export function ignoreRefusal(error: unknown): undefined {
+export function ignoreServerError(error: unknown): undefined {
   if (error instanceof MongoServerError) return undefined;
   throw error;
 }

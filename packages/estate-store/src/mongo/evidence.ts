@@ -2,12 +2,12 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '../port.ts';
 import type { MinionStateReads } from '../reads/minion-states.ts';
 import type { Connection } from './connection.ts';
-import { addEvidenceCollections } from './schema.ts';
+import { tryAddEvidenceCollections } from './schema.ts';
 
 type EvidenceStore = MinionStateReads & Pick<EstateStore, 'recordMinionEvidence'>;
 
 /** Until the user's role covers the evidence about minions, reads find nothing and writes are put off. */
-export function withEvidenceAccessCheck(
+export function withOptionalEvidenceCollections(
   connection: Connection,
   store: EvidenceStore,
 ): EvidenceStore & Pick<EstateStore, 'canStoreEvidence'> {
@@ -15,7 +15,7 @@ export function withEvidenceAccessCheck(
   const findNothing = async (keys: readonly unknown[]) => keys.map(() => undefined);
   return {
     async canStoreEvidence() {
-      rights.canAccessEvidence = await connection.use(() => addEvidenceCollections(connection.db));
+      rights.canAccessEvidence = await connection.use(() => tryAddEvidenceCollections(connection.db));
       return rights.canAccessEvidence;
     },
     getMinionStates: (incarnation, minions) =>

@@ -1,6 +1,6 @@
 import { type Db, type Document, MongoNetworkTimeoutError, MongoServerError } from 'mongodb';
 import { INDEX, IS_RELOCATION } from './schema.ts';
-import { TABLE_NAMES } from './table-names.ts';
+import { COLLECTION_NAME_BY_TABLE } from './table-names.ts';
 
 type Index = { key: Document; partialFilterExpression?: Document };
 
@@ -8,9 +8,11 @@ type Index = { key: Document; partialFilterExpression?: Document };
 const BAD_VALUE = 2;
 
 const INDEXES: Readonly<Record<string, Index[]>> = {
-  [TABLE_NAMES.pillars]: [{ key: INDEX.pillarOutlineEnv, partialFilterExpression: { has_outline: true } }],
-  [TABLE_NAMES.former]: [{ key: INDEX.formerTick }],
-  [TABLE_NAMES.versions]: [
+  [COLLECTION_NAME_BY_TABLE.pillars]: [
+    { key: INDEX.pillarOutlineEnv, partialFilterExpression: { has_outline: true } },
+  ],
+  [COLLECTION_NAME_BY_TABLE.former]: [{ key: INDEX.formerTick }],
+  [COLLECTION_NAME_BY_TABLE.versions]: [
     { key: INDEX.versionTick },
     { key: INDEX.versionTime },
     { key: INDEX.versionOutline, partialFilterExpression: { has_outline: true } },

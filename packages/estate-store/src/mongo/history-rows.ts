@@ -1,5 +1,5 @@
 import type { Document } from 'mongodb';
-import type { HistoryRows, VersionSource } from '../records/history-rows.ts';
+import type { VersionQueries, VersionSource } from '../records/history-rows.ts';
 import type { Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { buildFilter, toRow } from './queries.ts';
@@ -17,7 +17,7 @@ function buildSourceQuery(source: VersionSource, isByTick: boolean): { filter: D
 }
 
 /** @param queryOptions the session and time limit for every operation */
-export function createHistoryRows({ versions, pillars }: Tables, queryOptions: object): HistoryRows {
+export function createVersionQueries({ versions, pillars }: Tables, queryOptions: object): VersionQueries {
   const aggregate = (hint: Document, ...stages: Document[]) =>
     versions.aggregate(stages, { ...queryOptions, hint }).toArray();
   const readPids = async (filter: Document, hint: Document, limit: number) => {

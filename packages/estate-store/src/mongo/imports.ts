@@ -9,17 +9,17 @@ import {
 import { getPillarValue, type PackedMutation, packMutation } from '../mutations/mutations.ts';
 import { checkPillarTarget } from '../mutations/pillars.ts';
 import type { PillarDraft, Tx } from '../mutations/tx.ts';
-import { packText, unpackText } from '../records/value-text.ts';
+import { packValueAsText, unpackValueText } from '../records/value-text.ts';
 import { getKid } from '../rules/key-use.ts';
 import { toMinionKey } from '../rules/page.ts';
 import { checkMinionTarget, checkPidUnused, getRequiredTarget } from '../rules/pillar-target.ts';
 import type { Connection } from './connection.ts';
-import { fromPillar, type ImportDocument, toNumber } from './documents.ts';
+import { fromPillar, type StagedImportDocument, toNumber } from './documents.ts';
 import { getDuplicateKeyFields } from './errors.ts';
 import { putMinions } from './put-minions.ts';
 import { INDEX } from './schema.ts';
 import { getFieldsToUnset, packStoredValue, readStoredValue, type StoredValue } from './stored-value.ts';
-import { flushAppended, type TransactionGroup } from './transaction.ts';
+import { flushBufferedInserts, type SharedTransaction } from './transaction.ts';
 
 /** The number of staged documents applied per step. Only one step is held in memory at a time. */
 const BATCH_SIZE = 500;
@@ -55,7 +55,13 @@ export async function stageImport(
     const change = toDocument(packedChange, changes[i] as ImportChange);
     const kid = getKid(getPillarValue(changes[i] as ImportChange) ?? null);
     const kidField = kid === undefined ? {} : { kid };
-    return { _id: new ObjectId(), import_id: id, seq: offset + i + 1, change, ...kidField } as ImportDocument;
+    return {
+      _id: new ObjectId(),
+      import_id: id,
+      seq: offset + i + 1,
+      change,
+      ...kidField,
+    } as StagedImportDocument;
   });
   if (documents.length > 0) await tables.imports.insertMany(documents, limit);
 }
@@ -65,7 +71,7 @@ function toDocument(
   unpacked: ImportChange,
 ): StagedCreate | StagedUpdate | StagedJsonChange {
   if (change.kind === 'pillar.move' || change.kind === 'pillar.restore')
-    return { kind: change.kind, body: JSON.stringify(packMutation(unpacked, packText)) };
+    return { kind: change.kind, body: JSON.stringify(packMutation(unpacked, packValueAsText)) };
   if (change.kind === 'pillar.create') return change as StagedCreate;
   if (change.kind !== 'pillar.update') return { kind: change.kind, body: JSON.stringify(change) };
   const { expectTick, ...rest } = change;
@@ -75,14 +81,14 @@ function toDocument(
 
 /** A move or restore has its value as text, because BSON's types would not survive JSON. */
 function fromBody(change: PackedMutation): PackedMutation {
-  const repack = (text: unknown) => packStoredValue(unpackText(text as string));
+  const repack = (text: unknown) => packStoredValue(unpackValueText(text as string));
   if (change.kind === 'pillar.move') return { ...change, value: repack(change.value) };
   if (change.kind !== 'pillar.restore') return change;
   return { ...change, record: { ...change.record, value: repack(change.record.value) } };
 }
 
 /** Gives access to the staged changes, so that they can be applied in one transaction. */
-export function createStagedImport(group: TransactionGroup, id: string): StagedImport {
+export function createStagedImport(group: SharedTransaction, id: string): StagedImport {
   const { tables, queryOptions } = group;
   const rowOptions = { ...queryOptions, hint: INDEX.importRow };
   async function* readChanges(condition: Document): AsyncGenerator<Document[]> {
@@ -117,7 +123,7 @@ export function createStagedImport(group: TransactionGroup, id: string): StagedI
       for await (const changes of readChanges({ 'change.body': { $exists: false } })) {
         await createPillars(group, tx, changes as StagedCreate[], targets);
         await updatePillars(group, tx, changes as StagedUpdate[]);
-        await flushAppended(group);
+        await flushBufferedInserts(group);
       }
     },
     discard: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, rowOptions)),
@@ -125,7 +131,7 @@ export function createStagedImport(group: TransactionGroup, id: string): StagedI
 }
 
 async function createPillars(
-  { tables, queryOptions, appended }: TransactionGroup,
+  { tables, queryOptions, appended }: SharedTransaction,
   tx: Tx,
   changes: readonly StagedCreate[],
   targets: Set<string>,
@@ -175,7 +181,7 @@ async function checkTargets(
 }
 
 async function updatePillars(
-  { tables, queryOptions, appended }: TransactionGroup,
+  { tables, queryOptions, appended }: SharedTransaction,
   tx: Tx,
   changes: readonly StagedUpdate[],
 ): Promise<void> {

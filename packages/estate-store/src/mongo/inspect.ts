@@ -1,11 +1,11 @@
 import { openConnection } from './connection.ts';
-import { ignoreRefusal, isLoginRefused, waitForLogin } from './errors.ts';
+import { ignoreServerError, isLoginRefused, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
-import { findForeignUse } from './ownership.ts';
+import { describeForeignPillarsUse } from './ownership.ts';
 import { comparePrivileges } from './privileges.ts';
-import type { RoleCommand } from './roles.ts';
+import type { CreateRoleCommand } from './roles.ts';
 
-export type MongoInspection = {
+export type MongoAccessReport = {
   /** The user's roles, as `DATABASE.ROLE`. */
   roles: string[];
   /** The required privileges that the user does not have, such as `insert on pillars`. */
@@ -21,10 +21,10 @@ export type MongoInspection = {
  * @returns undefined if the user name or password is rejected
  * @throws ColonnadeError `misconfigured` | `unavailable`
  */
-export async function inspectMongo(
+export async function inspectMongoAccess(
   options: MongoOptions,
-  requiredRole: RoleCommand,
-): Promise<MongoInspection | undefined> {
+  requiredRole: CreateRoleCommand,
+): Promise<MongoAccessReport | undefined> {
   await using connection = openConnection(options);
   // `use` reports all other connection errors.
   if (await waitForLogin(connection.client.connect()).catch(isLoginRefused)) return undefined;
@@ -37,7 +37,9 @@ export async function inspectMongo(
       return { roles, lacks: missingPrivileges, hasEstate: false, foreignUse: undefined };
     const hasEstate = (await connection.tables.meta.findOne({ _id: 'clock' }, connection.limit)) !== null;
     // pillar-merger's role may not list collections.
-    const foreignUse = hasEstate ? undefined : await findForeignUse(connection).catch(ignoreRefusal);
+    const foreignUse = hasEstate
+      ? undefined
+      : await describeForeignPillarsUse(connection).catch(ignoreServerError);
     return { roles, lacks: missingPrivileges, hasEstate, foreignUse };
   });
 }

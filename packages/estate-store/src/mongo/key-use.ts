@@ -1,15 +1,20 @@
 import { splitKeyOrder } from '@colonnade/contracts';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
-import { type KeyWrites, type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
-import { packText } from '../records/value-text.ts';
+import {
+  type KeyRotationWrites,
+  type RewrapProgress,
+  SEALED_PAGE_BYTES,
+  type SealedRow,
+} from '../port-keys.ts';
+import { packValueAsText } from '../records/value-text.ts';
 import { keyInUseError } from '../rules/key-use.ts';
-import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
-import type { ClockDocument, RewrapDocument, Tables } from './connection.ts';
+import { formatSealedValuesCursor, parseSealedValuesCursor } from '../rules/sealed-cursor.ts';
+import type { ClockDocument, RewrapProgressDocument, Tables } from './connection.ts';
 import { toPillar } from './documents.ts';
 import { backfillKids, INDEX, NO_KID } from './schema.ts';
 import { packStoredValue } from './stored-value.ts';
-import { flushAppended, type TransactionGroup } from './transaction.ts';
+import { flushBufferedInserts, type SharedTransaction } from './transaction.ts';
 
 type QueryOptions = object;
 
@@ -76,7 +81,7 @@ export async function listSealed(
   kid: string,
   { after, limit }: { after: string | undefined; limit: number },
 ): Promise<{ rows: SealedRow[]; next: string | undefined }> {
-  const { table, pid, tick } = parseSealedCursor(after);
+  const { table, pid, tick } = parseSealedValuesCursor(after);
   const collection = tables[table] as unknown as Collection<Document>;
   // The range lets the index seek to the position, and the `$or` makes the condition exact.
   const filter = {
@@ -92,12 +97,13 @@ export async function listSealed(
   let bytes = 0;
   for await (const document of cursor) {
     const { pid: rowPid, tgtType, tgtId, pillarenv, name, value, tick: rowTick } = toPillar(document);
-    bytes += packText(value).length;
-    if (rows.length > 0 && bytes > SEALED_PAGE_BYTES) return { rows, next: formatSealedCursor(table, last) };
+    bytes += packValueAsText(value).length;
+    if (rows.length > 0 && bytes > SEALED_PAGE_BYTES)
+      return { rows, next: formatSealedValuesCursor(table, last) };
     rows.push({ pid: rowPid, tgtType, tgtId, pillarenv, name, value: splitKeyOrder(value).value });
     last = { pid: rowPid, tick: rowTick };
   }
-  return { rows, next: formatSealedCursor(table, rows.length < limit ? undefined : last) };
+  return { rows, next: formatSealedValuesCursor(table, rows.length < limit ? undefined : last) };
 }
 
 /**
@@ -105,12 +111,12 @@ export async function listSealed(
  * which reports only a document count, so the matching swaps are looked up first.
  */
 export async function swapSealed(
-  group: TransactionGroup,
-  swaps: Parameters<KeyWrites['swapSealed']>[0],
+  group: SharedTransaction,
+  swaps: Parameters<KeyRotationWrites['swapSealed']>[0],
 ): Promise<number> {
   if (swaps.length === 0) return 0;
   // An earlier write of the same transaction may have appended a version with one of the values.
-  await flushAppended(group);
+  await flushBufferedInserts(group);
   const { tables, queryOptions } = group;
   const before = swaps.map(({ pid, from }) => {
     const { value = null, value_json = null }: Document = packStoredValue(from);
@@ -138,8 +144,8 @@ export async function swapSealed(
 }
 
 /** Like every write, this runs in a transaction that updates the clock, so it cannot race with another write. */
-export async function closeKids(group: TransactionGroup, kids: readonly string[]): Promise<void> {
-  await flushAppended(group);
+export async function closeKids(group: SharedTransaction, kids: readonly string[]): Promise<void> {
+  await flushBufferedInserts(group);
   const { tables, queryOptions, clock } = group;
   for (const kid of kids.filter((candidate) => !clock.closedKids.includes(candidate))) {
     const sealedFilter = { is_secret: true, kid };
@@ -162,7 +168,10 @@ export async function readRewrap(
   tables: Tables,
   queryOptions: QueryOptions,
 ): Promise<RewrapProgress | undefined> {
-  const document = (await tables.meta.findOne({ _id: 'rewrap' }, queryOptions)) as RewrapDocument | null;
+  const document = (await tables.meta.findOne(
+    { _id: 'rewrap' },
+    queryOptions,
+  )) as RewrapProgressDocument | null;
   return document === null ? undefined : { finishedAtMs: undefined, ...JSON.parse(document.progress) };
 }
 

@@ -1,10 +1,10 @@
 import { type Collection, Long } from 'mongodb';
 import type { EstateStore } from '../port.ts';
-import type { Lease } from '../records/bookkeeping.ts';
+import type { StoredLease } from '../records/bookkeeping.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { LeaseDocument } from './documents.ts';
 import { INDEX } from './schema.ts';
-import { flushAppended, type TransactionGroup } from './transaction.ts';
+import { flushBufferedInserts, type SharedTransaction } from './transaction.ts';
 
 /**
  * Takes or renews a lease, using the server's clock. A holder that renews in time keeps its fence. Taking an expired
@@ -16,7 +16,7 @@ export async function acquireLease(
   leases: Collection<LeaseDocument>,
   queryOptions: object,
   { name, holder, ttlMs }: { name: string; holder: string; ttlMs: number },
-): Promise<Lease | undefined> {
+): Promise<StoredLease | undefined> {
   checkTtl(ttlMs);
   // Compare as numbers, because MongoDB-compatible servers compare a stored date with $$NOW incorrectly.
   const isAlive = { $gt: [{ $toLong: '$expires_at' }, { $toLong: '$$NOW' }] };
@@ -52,12 +52,12 @@ export async function releaseLease(
  * @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped
  */
 export async function dropOutbox(
-  group: TransactionGroup,
+  group: SharedTransaction,
   { tick, index }: Parameters<EstateStore['dropOutbox']>[0],
   lease: Parameters<EstateStore['dropOutbox']>[1],
 ): Promise<void> {
   const { tables, queryOptions } = group;
-  await flushAppended(group);
+  await flushBufferedInserts(group);
   const upTo = Long.fromNumber(tick);
   const published = { $or: [{ tick: { $lt: upTo } }, { tick: upTo, index: { $lte: index } }] };
   await tables.outbox.deleteMany(

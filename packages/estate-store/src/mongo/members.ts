@@ -1,14 +1,14 @@
 import type { MongoClient, ServerDescription } from 'mongodb';
-import type { StoreMember } from '../port.ts';
+import type { DatabaseServerStatus } from '../port.ts';
 
 /**
  * Follows the driver's own monitoring of the members, which needs no privilege. Call it before the client connects.
  * @returns a function that lists the members that the driver has tried so far
  */
-export function watchMembers(client: MongoClient): () => StoreMember[] {
+export function watchClusterMembers(client: MongoClient): () => DatabaseServerStatus[] {
   let servers: ServerDescription[] = [];
   // A server that is down has no type, so its role comes from the others, or from when it last answered.
-  const roles = new Map<string, StoreMember['role']>();
+  const roles = new Map<string, DatabaseServerStatus['role']>();
   client.on('topologyDescriptionChanged', ({ newDescription }) => {
     servers = [...newDescription.servers.values()];
     for (const { address, type } of servers) {

@@ -7,16 +7,16 @@ import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { addHistoryIndexes } from './history-indexes.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
-import { findForeignUse } from './ownership.ts';
+import { describeForeignPillarsUse } from './ownership.ts';
 import {
-  addCollections,
-  addEvidenceCollections,
-  addIndexes,
+  ensureAddedCollections,
+  ensureAddedIndexes,
   INDEX,
   MIGRATIONS,
   SCHEMA_VERSION,
+  tryAddEvidenceCollections,
 } from './schema.ts';
-import type { TransactionGroup } from './transaction.ts';
+import type { SharedTransaction } from './transaction.ts';
 
 const LOCK_POLL_MS = 100;
 
@@ -37,10 +37,10 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
     if (lock === undefined) await delay(LOCK_POLL_MS);
     else await runMigrations(connection, options);
   }
-  await addCollections(connection.db);
-  await addIndexes(connection.db);
+  await ensureAddedCollections(connection.db);
+  await ensureAddedIndexes(connection.db);
   await addHistoryIndexes(connection.db);
-  connection.rights.canAccessEvidence = await addEvidenceCollections(connection.db);
+  connection.rights.canAccessEvidence = await tryAddEvidenceCollections(connection.db);
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
@@ -73,13 +73,17 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
     assertSchemaSupported(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
-  const foreignUse = await findForeignUse(connection, options.allowForeignPillars);
+  const foreignUse = await describeForeignPillarsUse(connection, options.allowForeignPillars);
   if (foreignUse === undefined) return 0;
   throw new ColonnadeError('misconfigured', foreignUse);
 }
 
 /** Invalidates all caches and leases from before a restore. */
-export async function renewIncarnation({ tables, queryOptions, clock }: TransactionGroup): Promise<void> {
+export async function renewClockAfterRestore({
+  tables,
+  queryOptions,
+  clock,
+}: SharedTransaction): Promise<void> {
   const tick = Long.fromNumber(clock.tick + INCARNATION_JUMP);
   const renewed = { incarnation: randomUUID(), tick, changes_floor: tick };
   await tables.changes.deleteMany({ tick: { $lte: tick } }, queryOptions);

@@ -15,5 +15,5 @@ export const openMongoSource: typeof Archive.openMongoSource = async (...args) =
 export const openMongoTarget: typeof Archive.openMongoTarget = async (...args) =>
   (await import('./archive.ts')).openMongoTarget(...args);
 
-export const inspectMongo: typeof Inspect.inspectMongo = async (...args) =>
-  (await import('./inspect.ts')).inspectMongo(...args);
+export const inspectMongoAccess: typeof Inspect.inspectMongoAccess = async (...args) =>
+  (await import('./inspect.ts')).inspectMongoAccess(...args);

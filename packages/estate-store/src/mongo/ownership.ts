@@ -10,7 +10,7 @@ const ADVICE = 'choose another database';
  * @param isAdopting whether the operator has asked to take over the collection
  * @returns undefined if the collection is unused, or already belongs to an estate
  */
-export async function findForeignUse(
+export async function describeForeignPillarsUse(
   connection: Connection,
   isAdopting = false,
 ): Promise<string | undefined> {

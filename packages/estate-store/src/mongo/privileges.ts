@@ -1,5 +1,5 @@
 import type { Db } from 'mongodb';
-import type { RoleCommand } from './roles.ts';
+import type { CreateRoleCommand } from './roles.ts';
 
 type Privilege = { resource: { db?: string; collection?: string; anyResource?: boolean }; actions: string[] };
 
@@ -11,7 +11,10 @@ type PrivilegeComparison = {
 };
 
 /** Compares the privileges of the connection's user with a role. */
-export async function comparePrivileges(db: Db, requiredRole: RoleCommand): Promise<PrivilegeComparison> {
+export async function comparePrivileges(
+  db: Db,
+  requiredRole: CreateRoleCommand,
+): Promise<PrivilegeComparison> {
   const { authInfo } = await db.command({ connectionStatus: 1, showPrivileges: true });
   const granted: Privilege[] = authInfo?.authenticatedUserPrivileges ?? [];
   const roles: { db: string; role: string }[] = authInfo?.authenticatedUserRoles ?? [];

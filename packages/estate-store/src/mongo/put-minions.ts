@@ -7,14 +7,14 @@ import type { RowStore } from '../records/rows.ts';
 import { toMinionKey } from '../rules/page.ts';
 import { getMongoCollection, toDocument } from './rows.ts';
 import { INDEX } from './schema.ts';
-import type { TransactionGroup } from './transaction.ts';
+import type { SharedTransaction } from './transaction.ts';
 
 /**
  * Changes many minions with a few bulk queries: all reads first, then all writes.
  * @throws any error that a change throws
  */
 export async function putMinions(
-  { tables, queryOptions }: TransactionGroup,
+  { tables, queryOptions }: SharedTransaction,
   tx: Tx,
   changes: readonly PackedMinionChange[],
 ): Promise<void> {

@@ -9,7 +9,7 @@ import {
   type Table,
 } from '../records/records.ts';
 import type { RangeCondition, Where } from '../records/rows.ts';
-import { unpackText } from '../records/value-text.ts';
+import { unpackValueText } from '../records/value-text.ts';
 import { parseMinionCursor, toMinionKey } from '../rules/page.ts';
 import { toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX } from './schema.ts';
@@ -21,7 +21,7 @@ const FIELD_READERS: { readonly [K in FieldKind]?: (raw: never) => unknown } = {
   count: toNumber,
   time: (date: Date) => date.getTime(),
   minions: (keys: readonly string[]) => keys.map(parseMinionCursor),
-  json: unpackText,
+  json: unpackValueText,
 };
 
 const FIELD_WRITERS: { readonly [K in FieldKind]?: (field: never) => unknown } = {
@@ -62,13 +62,13 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, IndexKeys>> } =
   versions: { pid: INDEX.version },
 };
 
-export const getKeyIndex = (table: Table): IndexKeys =>
+export const getPrimaryKeyIndex = (table: Table): IndexKeys =>
   Object.fromEntries(getKeyFields(table).map((name) => [toDocumentFieldName(table, name), 1 as const]));
 
 export function chooseIndex(table: Table, where: Where): IndexKeys {
   if (where.hasOutline && where.pillarenv) return INDEX.pillarOutlineEnv;
   const match = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
-  return match?.[1] ?? getKeyIndex(table);
+  return match?.[1] ?? getPrimaryKeyIndex(table);
 }
 
 export function toRow<T extends Table>(table: T, document: Document): RowByTable[T] {

@@ -1,15 +1,15 @@
 import type { Document } from 'mongodb';
 import { objectFromKeys, RECORD_TABLES } from '../records/records.ts';
-import { TABLE_NAMES } from './table-names.ts';
+import { COLLECTION_NAME_BY_TABLE } from './table-names.ts';
 
 /** A `createRole` command; run it in the estate's database. */
-export type RoleCommand = {
+export type CreateRoleCommand = {
   createRole: string;
   privileges: { resource: { db: string; collection: string }; actions: string[] }[];
   roles: never[];
 } & Document;
 
-type Actions = Partial<Record<keyof typeof TABLE_NAMES, readonly string[]>>;
+type Actions = Partial<Record<keyof typeof COLLECTION_NAME_BY_TABLE, readonly string[]>>;
 
 const ALL_ACTIONS = ['find', 'insert', 'update', 'remove'];
 const QUEUE_ACTIONS = ['find', 'insert', 'remove'];
@@ -45,7 +45,7 @@ const MERGER_ACTIONS: Actions = {
 };
 
 /** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */
-export function buildApiRole(database: string): RoleCommand {
+export function buildApiRole(database: string): CreateRoleCommand {
   const setupActions = ['createCollection', 'createIndex', 'listIndexes'];
   const command = buildRoleCommand('colonnade_api', database, API_ACTIONS, setupActions);
   // `dbStats` reveals only sizes and counts. The health check needs it to report disk space.
@@ -55,7 +55,7 @@ export function buildApiRole(database: string): RoleCommand {
 }
 
 /** The minimum privileges for `openMongoReader` (pillar-merger). */
-export function buildMergerRole(database: string): RoleCommand {
+export function buildMergerRole(database: string): CreateRoleCommand {
   return buildRoleCommand('colonnade_merger', database, MERGER_ACTIONS, []);
 }
 
@@ -64,9 +64,9 @@ function buildRoleCommand(
   db: string,
   tables: Actions,
   extraActions: readonly string[],
-): RoleCommand {
+): CreateRoleCommand {
   const privileges = Object.entries(tables).map(([table, actions]) => ({
-    resource: { db, collection: TABLE_NAMES[table as keyof typeof TABLE_NAMES] },
+    resource: { db, collection: COLLECTION_NAME_BY_TABLE[table as keyof typeof COLLECTION_NAME_BY_TABLE] },
     actions: [...actions, ...extraActions],
   }));
   return { createRole: name, privileges, roles: [] };

@@ -6,14 +6,14 @@ import type { PillarRecord } from '../records/pillars.ts';
 import { getRowKey, type RowByTable, type Table } from '../records/records.ts';
 import type { RowQuery, RowStore } from '../records/rows.ts';
 import { REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
-import type { ClockDocument, Connection, HistoryDocument, Tables } from './connection.ts';
+import type { ClockDocument, Connection, HistoryFloorDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar } from './documents.ts';
-import { createHistoryRows } from './history-rows.ts';
+import { createVersionQueries } from './history-rows.ts';
 import {
   addCursorFilter,
   buildFilter,
   chooseIndex,
-  getKeyIndex,
+  getPrimaryKeyIndex,
   type IndexKeys,
   toDocumentFieldName,
   toDocumentFields,
@@ -52,7 +52,7 @@ export async function* readPages<T extends Table>(
   table: T,
   {
     filter = {},
-    key = getKeyIndex(table),
+    key = getPrimaryKeyIndex(table),
     ...options
   }: { filter?: Document; key?: IndexKeys; batchSize: number; session?: ClientSession },
 ): AsyncGenerator<RowByTable[T][]> {
@@ -66,7 +66,7 @@ export async function* readPages<T extends Table>(
 }
 
 /** @param queryOptions the session and time limit for every operation */
-export function createRows(tables: Tables, queryOptions: object) {
+export function createRowStore(tables: Tables, queryOptions: object) {
   const getCollection = (table: Table) => getMongoCollection(tables, table);
   const keyFilter = (table: Table, key: string): Document => ({ [table === 'pillars' ? 'pid' : '_id']: key });
   return {
@@ -98,7 +98,9 @@ export function createRows(tables: Tables, queryOptions: object) {
       const { where = {}, after, order = 'first', limit = 0, skip = 0 } = query;
       const filter = buildFilter(table, where);
       const pageFilter = after === undefined ? filter : addCursorFilter(table, filter, after);
-      const sort = Object.keys(getKeyIndex(table)).map((name) => [name, order === 'first' ? 1 : -1] as const);
+      const sort = Object.keys(getPrimaryKeyIndex(table)).map(
+        (name) => [name, order === 'first' ? 1 : -1] as const,
+      );
       const options = {
         ...queryOptions,
         sort: new Map(sort),
@@ -219,7 +221,7 @@ export function createRows(tables: Tables, queryOptions: object) {
       const document = (await tables.meta.findOne(
         { _id: 'history' },
         queryOptions,
-      )) as HistoryDocument | null;
+      )) as HistoryFloorDocument | null;
       if (document === null) return { tick: 0, atMs: 0 };
       return { tick: toNumber(document.floor), atMs: document.floor_at.getTime() };
     },
@@ -258,6 +260,6 @@ export function createRows(tables: Tables, queryOptions: object) {
         .filter(({ value }) => contains === undefined || stringifyCanonical(value).includes(contains));
       return { rows: rows.slice(0, limit), last: sliceEnd?.pid };
     },
-    ...createHistoryRows(tables, queryOptions),
+    ...createVersionQueries(tables, queryOptions),
   } satisfies RowStore;
 }

@@ -5,7 +5,7 @@ import { getPillarMaster } from '../rules/pillar-target.ts';
 import type { Tables } from './connection.ts';
 import { INDEX_CONFLICT_MESSAGE, isUnauthorized } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
-import { EVIDENCE_TABLES, isEvidenceTable, TABLE_NAMES } from './table-names.ts';
+import { COLLECTION_NAME_BY_TABLE, EVIDENCE_TABLES, isEvidenceTable } from './table-names.ts';
 
 type IndexKeys = Record<string, 1 | -1>;
 
@@ -103,7 +103,7 @@ export const NO_KID = '';
  */
 export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
-    for (const table of Object.keys(TABLE_NAMES) as (keyof Tables)[])
+    for (const table of Object.keys(COLLECTION_NAME_BY_TABLE) as (keyof Tables)[])
       if (!isEvidenceTable(table)) await ensureCollection(db, table);
     for (const plan of INITIAL_INDEXES) await ensureIndex(db, plan);
   },
@@ -127,7 +127,7 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
     for (const table of ['pillars', 'versions'] as const) {
       await ensureIndex(db, { table, keys: INDEX.sealed });
-      await backfillKids(db.collection(TABLE_NAMES[table], { promoteValues: false }));
+      await backfillKids(db.collection(COLLECTION_NAME_BY_TABLE[table], { promoteValues: false }));
     }
     await ensureIndex(db, { table: 'imports', keys: INDEX.importKid, options: { sparse: true } });
   },
@@ -146,7 +146,7 @@ export const SCHEMA_VERSION = MIGRATIONS.length;
  * would fail later.
  * @throws ColonnadeError `misconfigured` if the user still has the role of an earlier release
  */
-export async function addCollections(db: Db): Promise<void> {
+export async function ensureAddedCollections(db: Db): Promise<void> {
   for (const table of [
     'former',
     'notes',
@@ -156,7 +156,7 @@ export async function addCollections(db: Db): Promise<void> {
     'proposals',
     'proposed',
   ] as const) {
-    const name = TABLE_NAMES[table];
+    const name = COLLECTION_NAME_BY_TABLE[table];
     try {
       await ensureCollection(db, table);
       await db.collection(name).findOne({ _id: '' as never });
@@ -172,11 +172,11 @@ export async function addCollections(db: Db): Promise<void> {
  * Creates the collections and indexes for the evidence about minions.
  * @returns false if the user's role doesn't cover them
  */
-export async function addEvidenceCollections(db: Db): Promise<boolean> {
+export async function tryAddEvidenceCollections(db: Db): Promise<boolean> {
   try {
     for (const table of EVIDENCE_TABLES) {
       await ensureCollection(db, table);
-      await db.collection(TABLE_NAMES[table]).findOne({ _id: '' as never });
+      await db.collection(COLLECTION_NAME_BY_TABLE[table]).findOne({ _id: '' as never });
     }
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionState });
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
@@ -189,9 +189,9 @@ export async function addEvidenceCollections(db: Db): Promise<boolean> {
 }
 
 /** Creates the indexes added after schema 7. MongoDB keeps them up to date even when an earlier release writes. */
-export async function addIndexes(db: Db): Promise<void> {
+export async function ensureAddedIndexes(db: Db): Promise<void> {
   await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
-  const pillars = db.collection(TABLE_NAMES.pillars);
+  const pillars = db.collection(COLLECTION_NAME_BY_TABLE.pillars);
   const indexes = await pillars.indexes();
   if (indexes.some(({ key }) => 'has_outline' in key)) return;
   await pillars.createIndex(INDEX.pillarOutline, { partialFilterExpression: { has_outline: true } });
@@ -216,7 +216,7 @@ export async function backfillKids(table: Collection<Document>, queryOptions: ob
 
 /** Backfills `of_master` on pillars written before the field existed. Skips unadopted pillars, which have no pid. */
 async function backfillMasters(db: Db): Promise<void> {
-  const pillars = db.collection(TABLE_NAMES.pillars);
+  const pillars = db.collection(COLLECTION_NAME_BY_TABLE.pillars);
   let after = '';
   for (;;) {
     const documents = await pillars
@@ -235,7 +235,7 @@ async function backfillMasters(db: Db): Promise<void> {
 }
 
 async function ensureCollection(db: Db, table: keyof Tables): Promise<void> {
-  const name = TABLE_NAMES[table];
+  const name = COLLECTION_NAME_BY_TABLE[table];
   const exists = await db.listCollections({ name }, { nameOnly: true }).hasNext();
   if (!exists) await db.createCollection(name).catch(ignoreNamespaceExists);
 }
@@ -255,7 +255,7 @@ type ExistingIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> 
  * @throws ColonnadeError `misconfigured` if the existing index has different options
  */
 async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Promise<void> {
-  const collection = db.collection(TABLE_NAMES[table]);
+  const collection = db.collection(COLLECTION_NAME_BY_TABLE[table]);
   const indexes = (await collection.indexes()) as unknown as ExistingIndex[];
   const existing = indexes.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
   if (existing === undefined) await collection.createIndex(keys as IndexSpecification, options);

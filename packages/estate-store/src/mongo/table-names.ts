@@ -1,7 +1,7 @@
 import { RECORD_TABLES } from '../records/records.ts';
 
 /** The names that the code uses for the estate's collections. */
-export const TABLE_KEYS = [
+export const LOGICAL_TABLE_NAMES = [
   ...RECORD_TABLES,
   'pillars',
   'versions',
@@ -19,6 +19,6 @@ export const EVIDENCE_TABLES = ['minion_states', 'reports'] as const;
 export const isEvidenceTable = (table: string): boolean => EVIDENCE_TABLES.some((name) => name === table);
 
 /** The names of the collections in the database. */
-export const TABLE_NAMES = Object.fromEntries(
-  TABLE_KEYS.map((key) => [key, key === 'pillars' ? key : `colonnade_${key}`]),
-) as { readonly [K in (typeof TABLE_KEYS)[number]]: string };
+export const COLLECTION_NAME_BY_TABLE = Object.fromEntries(
+  LOGICAL_TABLE_NAMES.map((key) => [key, key === 'pillars' ? key : `colonnade_${key}`]),
+) as { readonly [K in (typeof LOGICAL_TABLE_NAMES)[number]]: string };

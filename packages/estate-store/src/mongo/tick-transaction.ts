@@ -2,19 +2,19 @@ import { Long, ObjectId } from 'mongodb';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey } from '../records/bookkeeping.ts';
-import { checkBasis, getClaimsToStore, updateClaimMarks } from '../rules/claims.ts';
+import { assertNoRacingWrites, getClaimsToStore, updateLastClaimTicks } from '../rules/claims.ts';
 import { MAX_CHANGED_KEYS } from '../rules/clock.ts';
 import { createPillarWriter } from './pillars.ts';
-import { createRows } from './rows.ts';
+import { createRowStore } from './rows.ts';
 import { isEvidenceTable } from './table-names.ts';
-import type { TransactionGroup } from './transaction.ts';
+import type { SharedTransaction } from './transaction.ts';
 
 /**
  * Adapts the open transaction to the interface that mutations use. Each tick's changes and events are appended to the
  * group.
  */
-export function createTransaction(group: TransactionGroup): Transaction {
-  const baseRows = createRows(group.tables, group.queryOptions);
+export function createTransaction(group: SharedTransaction): Transaction {
+  const baseRows = createRowStore(group.tables, group.queryOptions);
   const rows: typeof baseRows = {
     ...baseRows,
     // A refused operation would abort the transaction that deletes a minion or a master.
@@ -30,7 +30,8 @@ export function createTransaction(group: TransactionGroup): Transaction {
     // The clock has already been read, so an estate without reviews needs no extra query.
     readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
     async writeTick({ by, atMs, events, basis }, run) {
-      if (basis !== undefined) await checkBasis(basis, group.clock, (since) => readClaims(group, since));
+      if (basis !== undefined)
+        await assertNoRacingWrites(basis, group.clock, (since) => readClaims(group, since));
       group.tick += 1;
       const { appended, tick } = group;
       const changedKeys = new Set<ChangeKey>();
@@ -45,7 +46,8 @@ export function createTransaction(group: TransactionGroup): Transaction {
       });
       const storedTick = Long.fromNumber(tick);
       const claims = getClaimsToStore(basis);
-      if (claims.length > 0) group.clock = { ...group.clock, ...updateClaimMarks(group.clock, claims, tick) };
+      if (claims.length > 0)
+        group.clock = { ...group.clock, ...updateLastClaimTicks(group.clock, claims, tick) };
       // A list this long would be reported as `all` anyway, and might not fit in one document.
       if (changedKeys.size > MAX_CHANGED_KEYS) group.clock = { ...group.clock, changesFloor: tick };
       else if (changedKeys.size + claims.length > 0)
@@ -70,7 +72,7 @@ export function createTransaction(group: TransactionGroup): Transaction {
 
 /** Includes the claims of earlier batches in this transaction, which are not stored yet. */
 async function readClaims(
-  { tables, queryOptions, appended }: TransactionGroup,
+  { tables, queryOptions, appended }: SharedTransaction,
   since: number,
 ): Promise<string[]> {
   const stored = await tables.changes

@@ -1,11 +1,11 @@
 import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
-import { createPickReads } from '../reads/picks.ts';
+import { createBatchLookups } from '../reads/picks.ts';
 import { isAtLeastAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { staleReadError } from './errors.ts';
-import { createRows, readPages } from './rows.ts';
+import { createRowStore, readPages } from './rows.ts';
 import { INDEX } from './schema.ts';
 import { TRANSACTION_OPTIONS } from './transaction.ts';
 
@@ -25,9 +25,9 @@ export async function openView(connection: Connection, cache: CollectionCache): 
     const clock = await readClock(connection.tables, queryOptions);
     if (!isAtLeastAsNew(clock, newest)) throw staleReadError();
     const { incarnation, tick } = clock;
-    const rows = createRows(connection.tables, queryOptions);
+    const rows = createRowStore(connection.tables, queryOptions);
     return {
-      ...createPickReads((run) => connection.use(async () => await run(rows))),
+      ...createBatchLookups((run) => connection.use(async () => await run(rows))),
       clock: { incarnation, tick },
       async listCollections() {
         const entry = await connection.use(() => cache.read(rows, clock));

@@ -3,21 +3,21 @@ import { retry } from '@colonnade/service-kit/retry';
 import { isAtLeastAsNew, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import {
-  isAborted,
-  isConflict,
-  isLifetimeExceeded,
   isRetryable,
+  isTransactionAborted,
+  isTransactionExpired,
+  isWriteConflict,
   staleReadError,
   TRANSACTION_TOO_LARGE_MESSAGE,
   toMongoStoreError,
   unconfirmedWriteError,
 } from './errors.ts';
 import { buildRetryPolicy } from './retry.ts';
-import { runTransaction, type TransactionGroup } from './transaction.ts';
-import { createWriterRegistration } from './writer-registration.ts';
+import { runTransaction, type SharedTransaction } from './transaction.ts';
+import { createWriterSessionRegistration } from './writer-registration.ts';
 
 /** One write inside a transaction. It runs again whenever the transaction is retried. */
-export type WriteJob<T> = (group: TransactionGroup) => Promise<T>;
+export type WriteJob<T> = (group: SharedTransaction) => Promise<T>;
 
 export type WriteQueue = {
   /**
@@ -57,7 +57,7 @@ export function createWriteQueue(
   options: { changeTicksKept: number; writeTimeoutMs: number },
 ): WriteQueue {
   const session = connection.client.startSession();
-  const registration = createWriterRegistration(connection, session);
+  const registration = createWriterSessionRegistration(connection, session);
   const queue: QueuedJob[] = [];
   let pumping: Promise<void> | undefined;
   let closed = false;
@@ -152,8 +152,9 @@ function rejectIfTooLarge<T>(job: WriteJob<T>): WriteJob<T> {
     lastTick = group.clock.tick;
     return job(group).catch((error: unknown) => {
       // MongoDB also reports a full cache as a conflict. A conflict with a dead writer is resolved by `unblock`.
-      const isCacheFull = isConflict(error) && isOnlyWriter && performance.now() - startedMs > STUCK_AFTER_MS;
-      throw isLifetimeExceeded(error) || ((isCacheFull || isAborted(error)) && ++failures > 1)
+      const isCacheFull =
+        isWriteConflict(error) && isOnlyWriter && performance.now() - startedMs > STUCK_AFTER_MS;
+      throw isTransactionExpired(error) || ((isCacheFull || isTransactionAborted(error)) && ++failures > 1)
         ? new ColonnadeError('too_large', TRANSACTION_TOO_LARGE_MESSAGE)
         : error;
     });
@@ -194,7 +195,7 @@ async function settleJobs(
  * two busy writers might never commit
  */
 async function runJobs(
-  group: TransactionGroup,
+  group: SharedTransaction,
   jobs: readonly QueuedJob[],
   maxDurationMs = MAX_GROUP_MS,
 ): Promise<unknown[]> {
@@ -210,7 +211,7 @@ async function runJobs(
 /** Runs a single job. A refusal is final only if the job saw every acknowledged write. */
 async function runAlone(
   connection: Connection,
-  group: TransactionGroup,
+  group: SharedTransaction,
   jobs: readonly QueuedJob[],
 ): Promise<unknown[]> {
   try {
@@ -230,7 +231,7 @@ async function retryWrite<T>(
 ): Promise<T> {
   let stuckSinceMs: number | undefined;
   const onFailure = async (error: unknown): Promise<void> => {
-    stuckSinceMs = isConflict(error) ? (stuckSinceMs ?? performance.now()) : undefined;
+    stuckSinceMs = isWriteConflict(error) ? (stuckSinceMs ?? performance.now()) : undefined;
     if (stuckSinceMs === undefined || performance.now() - stuckSinceMs <= STUCK_AFTER_MS) return;
     await unblock();
     stuckSinceMs = undefined;
@@ -239,7 +240,7 @@ async function retryWrite<T>(
     const retryOptions = { ...buildRetryPolicy(deadlineMs), isTransient: isRetryable, onFailure };
     return await retry(retryOptions, (_, attempt) => run(attempt));
   } catch (error) {
-    throw long && isRetryable(error) && isConflict(error) ? writeContentionError(error) : error;
+    throw long && isRetryable(error) && isWriteConflict(error) ? writeContentionError(error) : error;
   }
 }
 

@@ -1,7 +1,7 @@
 import { startJob } from '@colonnade/service-kit/jobs';
 import { type ClientSession, UUID } from 'mongodb';
 import type { Connection } from './connection.ts';
-import { ignoreRefusal } from './errors.ts';
+import { ignoreServerError } from './errors.ts';
 
 /**
  * A process that is killed during a transaction leaves it open. The server aborts it after a minute
@@ -15,7 +15,7 @@ const RENEW_AFTER_MS = 60 * 60 * 1000;
 const HOLD_TTL_MS = 8000;
 const HOLD_RENEW_INTERVAL_MS = 2000;
 
-export type WriterRegistration = {
+export type WriterSessionRegistration = {
   /** Registers this session, or refreshes a registration that is getting old. */
   renew(): Promise<void>;
   /** Stops other writers from killing this session's transactions until the result is disposed of. */
@@ -25,10 +25,10 @@ export type WriterRegistration = {
   remove(): Promise<void>;
 };
 
-export function createWriterRegistration(
+export function createWriterSessionRegistration(
   { db, tables, limit }: Connection,
   session: ClientSession,
-): WriterRegistration {
+): WriterSessionRegistration {
   const sessionId = toUuid(session.id?.id);
   let renewedAtMs: number | undefined;
   return {
@@ -63,7 +63,7 @@ export function createWriterRegistration(
       // A user may kill their own sessions, and all writers connect as the same user. Where a provider has disabled the
       // command, the write keeps waiting for the other transaction to end.
       if (others.length > 0)
-        await db.command({ killSessions: others.map((id) => ({ id })) }).catch(ignoreRefusal);
+        await db.command({ killSessions: others.map((id) => ({ id })) }).catch(ignoreServerError);
     },
     async remove() {
       await tables.writers.deleteOne({ _id: sessionId }, limit);

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/bookkeeping.ts';
-import { packText } from '../records/value-text.ts';
+import { packValueAsText } from '../records/value-text.ts';
 import { assertNoClosedKids, listKids } from '../rules/key-use.ts';
 import {
   applyMutation,
@@ -11,8 +11,8 @@ import {
   type PackedMutation,
   packMutation,
 } from './mutations.ts';
-import { writeGuardedTick } from './protection-guard.ts';
-import { saveReason } from './record-history.ts';
+import { writeTickWithProtectionCheck } from './protection-guard.ts';
+import { saveChangeReason } from './record-history.ts';
 import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed } from './tx.ts';
 
@@ -26,7 +26,7 @@ export type WriteBatch = WriteHeader & {
  * The result of a write, or the saved response of an earlier write with the same idempotency scope and fingerprint.
  * Reusing a scope with a different fingerprint throws `idempotency_mismatch`.
  */
-export type WriteResult =
+export type WriteBatchResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
@@ -39,7 +39,7 @@ export type PackedBatch = BatchHeader & {
 };
 
 export function packEvents(events: readonly OutboxDraft[]): BatchHeader['events'] {
-  return events.map(({ type, subject, data }) => ({ type, subject, data: packText(data) }));
+  return events.map(({ type, subject, data }) => ({ type, subject, data: packValueAsText(data) }));
 }
 
 /**
@@ -57,7 +57,7 @@ export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknow
     events: packEvents(events),
     kids: listKids(mutations.map(getPillarValue)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),
-    answer: idempotency && { ...idempotency, response: packText(idempotency.response) },
+    answer: idempotency && { ...idempotency, response: packValueAsText(idempotency.response) },
   };
 }
 
@@ -65,7 +65,7 @@ export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknow
  * Applies one batch in the open transaction: advances the tick, and writes the rows, versions, change keys, outbox rows
  * and saved response. If it throws, the caller must roll back.
  */
-export async function applyBatch(transaction: Transaction, batch: PackedBatch): Promise<WriteResult> {
+export async function applyBatch(transaction: Transaction, batch: PackedBatch): Promise<WriteBatchResult> {
   const { rows } = transaction;
   const { answer, mutations, kids } = batch;
   const savedResponse = answer && (await rows.get('answers', answer.scope));
@@ -77,9 +77,9 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
   }
   checkShape(batch);
   if (kids.length > 0) assertNoClosedKids(kids, await transaction.readClosedKids());
-  const clock = await writeGuardedTick(transaction, batch, async (tx) => {
+  const clock = await writeTickWithProtectionCheck(transaction, batch, async (tx) => {
     for (const mutation of mutations) await applyMutation(tx, mutation);
-    await saveReason(tx, batch.reason);
+    await saveChangeReason(tx, batch.reason);
     if (answer !== undefined) await rows.put('answers', { ...answer, tick: tx.tick });
   });
   return { replayed: false, clock };

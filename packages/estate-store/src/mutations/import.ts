@@ -2,12 +2,12 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Awaitable } from '../records/awaitable.ts';
 import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
-import { packText } from '../records/value-text.ts';
+import { packValueAsText } from '../records/value-text.ts';
 import { assertNoClosedKids } from '../rules/key-use.ts';
 import { packEvents } from './batch.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
-import { writeGuardedTick } from './protection-guard.ts';
-import { saveReason } from './record-history.ts';
+import { writeTickWithProtectionCheck } from './protection-guard.ts';
+import { saveChangeReason } from './record-history.ts';
 import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
@@ -79,8 +79,8 @@ export type ImportBatch = WriteHeader & {
   events: readonly OutboxDraft[];
 };
 
-export function packImport({ events, last = [], ...rest }: ImportBatch) {
-  const packed = last.map((change) => packMutation(change, packText) as PackedImportChange);
+export function packImportBatch({ events, last = [], ...rest }: ImportBatch) {
+  const packed = last.map((change) => packMutation(change, packValueAsText) as PackedImportChange);
   return { ...rest, events: packEvents(events), last: packed };
 }
 
@@ -95,7 +95,7 @@ export async function applyImport(
   const closedKids = await transaction.readClosedKids();
   const kid = closedKids.length === 0 ? undefined : await staged.findKid(closedKids);
   if (kid !== undefined) assertNoClosedKids([kid], closedKids);
-  return await writeGuardedTick(transaction, batch, async (tx) => {
+  return await writeTickWithProtectionCheck(transaction, batch, async (tx) => {
     const applyAll = async (changes: readonly PackedMutation[]) => {
       const minions = changes.filter(isPlainMinionChange);
       if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
@@ -109,7 +109,7 @@ export async function applyImport(
     } catch (error) {
       throw toImportError(error);
     }
-    await saveReason(tx, batch.reason);
+    await saveChangeReason(tx, batch.reason);
     await staged.discard();
   });
 }

@@ -5,7 +5,7 @@ import { type CollectionMutation, collectionMutations } from './collections.ts';
 import { type FleetMutation, fleetMutations } from './fleet.ts';
 import { type PillarMutation, pillarMutations } from './pillars.ts';
 import { type ProtectionMutation, protectionMutations } from './protections.ts';
-import { type ReviewMutation, reviewMutations } from './reviews.ts';
+import { type ReviewSetupMutation, reviewSetupMutations } from './reviews.ts';
 import { type SchemaMutation, schemaMutations } from './schemas.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { MutationHandlers, Packed, Tx } from './tx.ts';
@@ -16,12 +16,12 @@ export type Mutation =
   | FleetMutation
   | TaskMutation
   | SchemaMutation
-  | ReviewMutation
+  | ReviewSetupMutation
   | ProtectionMutation;
 export type PackedMutation = Packed<Mutation>;
 
 /** `watch` lets the guard inspect each mutation before it is applied. */
-export type WatchedTx = Tx & { watch?(mutation: PackedMutation): Promise<void> };
+export type TxWithMutationHook = Tx & { watch?(mutation: PackedMutation): Promise<void> };
 
 const HANDLERS: MutationHandlers<Mutation> = {
   ...pillarMutations,
@@ -29,12 +29,12 @@ const HANDLERS: MutationHandlers<Mutation> = {
   ...fleetMutations,
   ...taskMutations,
   ...schemaMutations,
-  ...reviewMutations,
+  ...reviewSetupMutations,
   ...protectionMutations,
 };
 
 /** @throws ColonnadeError as documented for each mutation. The caller must roll back any partial changes */
-export async function applyMutation(tx: WatchedTx, mutation: PackedMutation): Promise<void> {
+export async function applyMutation(tx: TxWithMutationHook, mutation: PackedMutation): Promise<void> {
   await tx.watch?.(mutation);
   await HANDLERS[mutation.kind](tx, mutation as never);
 }

@@ -4,15 +4,15 @@ import { previousStatePrefix, type RecordsWithHistory, toTickKey } from '../reco
 import type { CollectionRecord, ProtectionRecord, TaskRecord } from '../records/records.ts';
 import { toMinionKey } from '../rules/page.ts';
 import {
+  assertNoFactsInProtectedRules,
   type ChangeFootprint,
-  checkProtectedRules,
   findProtectionHits,
   HeldError,
-  KEY_BATCH_SIZE,
+  MINION_LOOKUP_BATCH_SIZE,
   type ProtectionHit,
 } from '../rules/protection.ts';
 import { isLiveTask } from '../rules/task.ts';
-import type { PackedMutation, WatchedTx } from './mutations.ts';
+import type { PackedMutation, TxWithMutationHook } from './mutations.ts';
 import type { BatchHeader, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
 
@@ -33,10 +33,10 @@ type ObservedChanges = {
  * write must record for the mergers' caches, so no route can bypass it.
  * @throws HeldError, ColonnadeError `conflict` (a rule in a protected tree uses facts), or any error from `run`
  */
-export async function writeGuardedTick(
+export async function writeTickWithProtectionCheck(
   transaction: Transaction,
   header: BatchHeader,
-  run: (tx: WatchedTx) => Promise<void>,
+  run: (tx: TxWithMutationHook) => Promise<void>,
 ): Promise<Clock> {
   const { passes = [], isAutomatic, isTrial } = header.clearance ?? {};
   // Read the protections first, so that a change to a protection is checked against its old settings.
@@ -63,7 +63,7 @@ export async function writeGuardedTick(
     await run({ ...tx, markChanged, watch: (mutation) => watch(tx, observed, mutation) });
     const { rows } = tx;
     if (observed.settings.size > 0 || (protections.length > 0 && observed.keys.has('collections')))
-      checkProtectedRules(await rows.find('protections'), await rows.find('collections'));
+      assertNoFactsInProtectedRules(await rows.find('protections'), await rows.find('collections'));
     const hits = protections.length === 0 ? [] : await evaluateProtections(tx, protections, observed);
     const blockingIds = hits.filter((hit) => !hasPass(hit)).map(({ protection }) => protection.id);
     if (isTrial || blockingIds.length > 0) throw new HeldError(blockingIds);
@@ -151,8 +151,8 @@ async function readBeforeAndAfter<T extends keyof RecordsWithHistory>(
   type MaybeRecord = RecordsWithHistory[T] | undefined;
   const states = new Map<string, readonly [MaybeRecord, MaybeRecord]>();
   const toPreviousKey = (key: string) => previousStatePrefix(table, key) + toTickKey(tick);
-  for (let offset = 0; offset < keys.length; offset += KEY_BATCH_SIZE) {
-    const chunk = keys.slice(offset, offset + KEY_BATCH_SIZE);
+  for (let offset = 0; offset < keys.length; offset += MINION_LOOKUP_BATCH_SIZE) {
+    const chunk = keys.slice(offset, offset + MINION_LOOKUP_BATCH_SIZE);
     const previousRows = await rows.getAll('former', chunk.map(toPreviousKey));
     for (const [key, current] of await rows.getAll(table, chunk)) {
       const previousJson = previousRows.get(toPreviousKey(key))?.was;

@@ -1,7 +1,7 @@
-import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts/basics';
+import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import { requireReviews } from './reviews.ts';
+import { requireReviewsEnabled } from './reviews.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
@@ -30,7 +30,7 @@ export type ProtectionMutation =
 export const protectionMutations: MutationHandlers<ProtectionMutation> = {
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'protection.put'({ rows, tick }, { expect, record }) {
-    await requireReviews(rows);
+    await requireReviewsEnabled(rows);
     const existing = await rows.get('protections', record.id);
     checkExpectedTick('protection', existing, expect);
     const { collection, via } = record;
@@ -38,10 +38,14 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
       throw new ColonnadeError(
         'not_found',
         'no such collection',
-        missingRecordOptions('collection', 'collection'),
+        missingRecordErrorOptions('collection', 'collection'),
       );
     if (via !== undefined && (await rows.getTick('repositories', via)) === undefined)
-      throw new ColonnadeError('not_found', 'no such repository', missingRecordOptions('repository', 'via'));
+      throw new ColonnadeError(
+        'not_found',
+        'no such repository',
+        missingRecordErrorOptions('repository', 'via'),
+      );
     await rows.put('protections', { ...record, createdTick: existing?.createdTick ?? tick, tick });
   },
 
@@ -53,7 +57,7 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
 
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'proposal.put'({ rows, tick }, { expect, record, content }) {
-    if (expect === 'absent') await requireReviews(rows);
+    if (expect === 'absent') await requireReviewsEnabled(rows);
     const { id, state } = record;
     checkExpectedTick('proposal', await rows.getTick('proposals', id), expect);
     await rows.put('proposals', { ...record, tick });

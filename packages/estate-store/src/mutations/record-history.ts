@@ -1,5 +1,5 @@
 import { previousStatePrefix, type RecordsWithHistory, toTickKey } from '../records/record-history.ts';
-import { getRowKey, type Records } from '../records/records.ts';
+import { getRowKey, type RecordByTable } from '../records/records.ts';
 import type { Tx } from './tx.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { Tx } from './tx.ts';
 export async function savePreviousState<T extends keyof RecordsWithHistory>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
   table: T,
-  previous: Records[T] | undefined,
+  previous: RecordByTable[T] | undefined,
   { isDeleted = false } = {},
 ): Promise<void> {
   if (previous === undefined || previous.tick === tick) return;
@@ -20,6 +20,6 @@ export async function savePreviousState<T extends keyof RecordsWithHistory>(
 }
 
 /** Stores the reason for this tick, if there is one. */
-export async function saveReason({ rows, tick }: Tx, reason: string | undefined): Promise<void> {
+export async function saveChangeReason({ rows, tick }: Tx, reason: string | undefined): Promise<void> {
   if (reason !== undefined) await rows.put('notes', { id: toTickKey(tick), reason, tick });
 }

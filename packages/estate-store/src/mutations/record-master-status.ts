@@ -1,17 +1,17 @@
-import type { KeyPage, MasterStatus } from '@colonnade/contracts';
+import type { AcceptedMinionKeyPage, MasterStatus } from '@colonnade/contracts';
 import type { Clock } from '../records/bookkeeping.ts';
 import { type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
 import { masterReportKey } from '../records/minion-states.ts';
 import type { RowStore } from '../records/rows.ts';
-import { applyKeyReport } from '../rules/minion-keys.ts';
+import { applySaltKeyReport } from '../rules/minion-keys.ts';
 import { buildInitialMinionState } from '../rules/minion-state.ts';
 import { toMinionKey } from '../rules/page.ts';
-import { recordRefusedMinionKeys } from './record-refused-minions.ts';
+import { syncRefusedMinionsWithKeys } from './record-refused-minions.ts';
 
 type Status = Omit<MasterStatus, 'at_ms'>;
 type TimeContext = { clock: Clock; nowMs: number };
 
-export type MasterStatusEvidence = {
+export type MasterStatusUpdate = {
   status?: Status;
   /** Marks a master's hosts as silent, or forgets them, if their last report is older than these times. */
   silence?: { master: string; silentBeforeMs: number; forgetBeforeMs: number };
@@ -22,7 +22,7 @@ const MAX_HOSTS = 32;
 /** Stores what the hosts of a master report, or that they have stopped. */
 export async function recordMasterStatus(
   rows: RowStore,
-  evidence: MasterStatusEvidence & TimeContext,
+  evidence: MasterStatusUpdate & TimeContext,
 ): Promise<void> {
   const { status, silence, nowMs } = evidence;
   if (silence !== undefined)
@@ -38,7 +38,7 @@ export async function recordMasterStatus(
   );
   if (status.keys === undefined || status.lockout !== undefined) return;
   await recordKeys(rows, status.keys, { ...status, hosts }, evidence);
-  await recordRefusedMinionKeys(rows, status.keys, status, evidence.clock);
+  await syncRefusedMinionsWithKeys(rows, status.keys, status, evidence.clock);
 }
 
 /** @returns the names of the master's hosts afterward */
@@ -76,7 +76,7 @@ function applyStatus({ hosts, lockout }: MasterHosts, status: Status, atMs: numb
 /** Compares a page with every registered minion in its range, and writes only the differences. */
 async function recordKeys(
   rows: RowStore,
-  page: KeyPage,
+  page: AcceptedMinionKeyPage,
   { master, host, hosts }: { master: string; host: string; hosts: readonly string[] },
   { clock: { incarnation }, nowMs }: TimeContext,
 ): Promise<void> {
@@ -89,7 +89,7 @@ async function recordKeys(
     const existing = stored.get(toMinionKey(minion));
     const row =
       existing?.incarnation === incarnation ? existing : buildInitialMinionState(minion, incarnation, nowMs);
-    const next = applyKeyReport(row, accepted.get(minion.id), { host, hosts, nowMs });
+    const next = applySaltKeyReport(row, accepted.get(minion.id), { host, hosts, nowMs });
     return next === row ? [] : next;
   });
   await rows.putAll('minion_states', changed);

@@ -1,25 +1,29 @@
-import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
-import { readChangeTicks } from '../reads/change-ticks.ts';
+import type { MinionGenerationVerdict, MinionRequestOutcome } from '@colonnade/contracts';
+import { loadMinionChangeTickLookup } from '../reads/change-ticks.ts';
 import type { Clock } from '../records/bookkeeping.ts';
-import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import { GENERATIONS_REPORT_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
 import type { RowStore } from '../records/rows.ts';
-import { applyOutcome, applyVerdict, buildInitialMinionState } from '../rules/minion-state.ts';
+import {
+  applyGenerationVerdict,
+  applyPillarRequestOutcome,
+  buildInitialMinionState,
+} from '../rules/minion-state.ts';
 import { toMinionKey } from '../rules/page.ts';
-import { type CredentialEvidence, recordCredentials } from './record-credentials.ts';
-import { type MasterStatusEvidence, recordMasterStatus } from './record-master-status.ts';
+import { type CredentialUsageUpdate, recordCredentialUsage } from './record-credentials.ts';
+import { type MasterStatusUpdate, recordMasterStatus } from './record-master-status.ts';
 import { recordRefusedMinions } from './record-refused-minions.ts';
 
 /** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
-export type MinionEvidence = MasterStatusEvidence & {
+export type MinionEvidence = MasterStatusUpdate & {
   /** The estate's current clock. */
   clock: Clock;
   nowMs: number;
-  outcomes?: readonly MinionOutcome[];
+  outcomes?: readonly MinionRequestOutcome[];
   /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
   masters?: readonly { id: string; servedAtMs?: number }[];
-  credentials?: readonly CredentialEvidence[];
-  /** See `estateRecordVerdicts`. */
-  generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
+  credentials?: readonly CredentialUsageUpdate[];
+  /** See `estateRecordGenerationVerdicts`. */
+  generation?: { id: string; verdicts: readonly MinionGenerationVerdict[]; end?: { follows?: string } };
   /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
   doubted?: readonly { master: string; id: string }[];
 };
@@ -30,7 +34,7 @@ export async function recordMinionEvidence(rows: RowStore, evidence: MinionEvide
   await recordMasters(rows, evidence);
   await recordMasterStatus(rows, evidence);
   await recordGenerationEnd(rows, evidence);
-  await recordCredentials(rows, evidence);
+  await recordCredentialUsage(rows, evidence);
 }
 
 async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<void> {
@@ -41,7 +45,7 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
   const stored = await rows.getAll('minion_states', [...registered]);
   const changed = new Map<string, MinionStateRow>();
   const updateState = (
-    { master, id }: MinionVerdict | MinionOutcome,
+    { master, id }: MinionGenerationVerdict | MinionRequestOutcome,
     update: (row: MinionStateRow) => MinionStateRow,
   ) => {
     const key = toMinionKey({ master, id });
@@ -53,14 +57,15 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
       update(isKnown ? existing : buildInitialMinionState({ master, id }, incarnation, nowMs)),
     );
   };
-  for (const outcome of outcomes) updateState(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
+  for (const outcome of outcomes)
+    updateState(outcome, (row) => applyPillarRequestOutcome(row, outcome, { tick, nowMs }));
   if (generation !== undefined) {
-    const findTick = await readChangeTicks(
+    const findTick = await loadMinionChangeTickLookup(
       rows,
       generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
     );
     for (const verdict of generation.verdicts)
-      updateState(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
+      updateState(verdict, (row) => applyGenerationVerdict(row, verdict, generation.id, findTick));
   }
   await recordRefusedMinions(rows, evidence, registered);
   await rows.putAll('minion_states', [...changed.values()]);
@@ -93,8 +98,8 @@ async function recordMasters(
 async function recordGenerationEnd(rows: RowStore, { clock: { incarnation }, generation }: MinionEvidence) {
   if (generation?.end === undefined) return;
   const { follows } = generation.end;
-  const last = await rows.get('reports', GENERATIONS_KEY);
+  const last = await rows.get('reports', GENERATIONS_REPORT_KEY);
   const lastGeneration = (last?.incarnation === incarnation && last.generation) || '';
   if (follows !== undefined && lastGeneration < follows) return;
-  await rows.put('reports', { id: GENERATIONS_KEY, incarnation, generation: generation.id });
+  await rows.put('reports', { id: GENERATIONS_REPORT_KEY, incarnation, generation: generation.id });
 }

@@ -1,5 +1,5 @@
-import type { KeyPage, MinionOutcome } from '@colonnade/contracts';
-import { compareIds, LIMITS } from '@colonnade/contracts/basics';
+import type { AcceptedMinionKeyPage, MinionRequestOutcome } from '@colonnade/contracts';
+import { compareIdsBytewise, LIMITS } from '@colonnade/contracts/basics';
 import type { Clock } from '../records/bookkeeping.ts';
 import { parseRefusedMinions, type RefusedMinion, refusedMinionsKey } from '../records/minion-states.ts';
 import type { RowStore } from '../records/rows.ts';
@@ -15,7 +15,7 @@ export async function recordRefusedMinions(
     clock: { incarnation },
     nowMs,
     outcomes = [],
-  }: { clock: Clock; nowMs: number; outcomes?: readonly MinionOutcome[] },
+  }: { clock: Clock; nowMs: number; outcomes?: readonly MinionRequestOutcome[] },
   registered: ReadonlySet<string>,
 ): Promise<void> {
   const unregistered = outcomes.filter((outcome) => !registered.has(toMinionKey(outcome)));
@@ -33,9 +33,9 @@ export async function recordRefusedMinions(
 }
 
 /** Forgets the refused minions whose keys have been deleted. One that never had a key may be a salt-ssh host. */
-export async function recordRefusedMinionKeys(
+export async function syncRefusedMinionsWithKeys(
   rows: RowStore,
-  page: KeyPage,
+  page: AcceptedMinionKeyPage,
   { master, host }: { master: string; host: string },
   { incarnation }: Clock,
 ): Promise<void> {
@@ -47,9 +47,10 @@ export async function recordRefusedMinionKeys(
   await rows.put('reports', { id, incarnation, refused });
 }
 
-function applyPage(minion: RefusedMinion, page: KeyPage, host: string): RefusedMinion {
+function applyPage(minion: RefusedMinion, page: AcceptedMinionKeyPage, host: string): RefusedMinion {
   const { id, keyHosts = [] } = minion;
-  const isCovered = compareIds(page.after ?? '', id) < 0 && compareIds(id, page.up_to ?? id) <= 0;
+  const isCovered =
+    compareIdsBytewise(page.after ?? '', id) < 0 && compareIdsBytewise(id, page.up_to ?? id) <= 0;
   const isListed = page.accepted.some((key) => key.id === id);
   if (!isCovered || isListed === keyHosts.includes(host)) return minion;
   return {
@@ -60,7 +61,7 @@ function applyPage(minion: RefusedMinion, page: KeyPage, host: string): RefusedM
 
 function applyOutcomes(
   before: readonly RefusedMinion[],
-  outcomes: readonly MinionOutcome[],
+  outcomes: readonly MinionRequestOutcome[],
   nowMs: number,
 ): RefusedMinion[] {
   // If the clock was set back, a failure must not stay newer than everything that follows.

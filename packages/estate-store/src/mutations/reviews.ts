@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { toAppliedKey } from '../records/record-history.ts';
+import { toAppliedCommitNoteKey } from '../records/record-history.ts';
 import type { RepositoryRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
@@ -8,7 +8,7 @@ import type { ExpectedTick, MutationHandlers } from './tx.ts';
 
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
 
-export type ReviewMutation =
+export type ReviewSetupMutation =
   /** Turning reviews off fails with `conflict` while any record needs them. */
   | { kind: 'reviews.switch'; isOn: boolean }
   /** Keeps the record of the last applied commit. Fails with `conflict` while reviews are off. */
@@ -16,7 +16,7 @@ export type ReviewMutation =
   | { kind: 'repository.applied'; id: string; expect: number; commit: string; comparedTick: number }
   | { kind: 'repository.delete'; id: string; expect: number | undefined };
 
-export const reviewMutations: MutationHandlers<ReviewMutation> = {
+export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
   /** @throws ColonnadeError conflict */
   async 'reviews.switch'({ rows }, { isOn }) {
     if (!isOn) {
@@ -31,7 +31,7 @@ export const reviewMutations: MutationHandlers<ReviewMutation> = {
 
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'repository.put'({ rows, tick }, { expect, record }) {
-    await requireReviews(rows);
+    await requireReviewsEnabled(rows);
     const existing = await rows.get('repositories', record.id);
     checkExpectedTick('repository', existing, expect);
     const ownsSince =
@@ -43,7 +43,7 @@ export const reviewMutations: MutationHandlers<ReviewMutation> = {
   async 'repository.applied'({ rows, tick }, { id, expect, commit: appliedCommit, comparedTick }) {
     checkExpectedTick('repository', await rows.getTick('repositories', id), expect);
     await rows.set('repositories', id, { appliedCommit, comparedTick, appliedTick: tick, tick });
-    await rows.put('notes', { id: toAppliedKey(tick), reason: appliedCommit, tick });
+    await rows.put('notes', { id: toAppliedCommitNoteKey(tick), reason: appliedCommit, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
@@ -54,7 +54,7 @@ export const reviewMutations: MutationHandlers<ReviewMutation> = {
 };
 
 /** @throws ColonnadeError conflict */
-export async function requireReviews(rows: RowStore): Promise<void> {
+export async function requireReviewsEnabled(rows: RowStore): Promise<void> {
   if (await rows.hasReviews()) return;
   throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
 }

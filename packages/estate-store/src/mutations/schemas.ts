@@ -1,8 +1,13 @@
-import { ColonnadeError, collectionEnv, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
+import {
+  ColonnadeError,
+  collectionEnv,
+  LIMITS,
+  missingRecordErrorOptions,
+} from '@colonnade/contracts/basics';
 import type { SchemaRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
 import { savePreviousState } from './record-history.ts';
-import { requireReviews } from './reviews.ts';
+import { requireReviewsEnabled } from './reviews.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type SchemaDraft = Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>;
@@ -17,7 +22,7 @@ export const schemaMutations: MutationHandlers<SchemaMutation> = {
   /** @throws ColonnadeError conflict | too_large | already_exists | not_found | precondition_failed */
   async 'schema.put'(tx, { expect, record }) {
     const { rows, by: updatedBy, atMs: updatedAtMs, tick } = tx;
-    await requireReviews(rows);
+    await requireReviewsEnabled(rows);
     const existing = await rows.get('schemas', record.id);
     checkExpectedTick('schema', existing, expect);
     const maxSchemas = LIMITS.pillarSchemas;
@@ -56,6 +61,10 @@ async function markScopeChanged(tx: Tx, { collectionId }: SchemaDraft): Promise<
   if (collectionId === undefined) return tx.markChanged('scope:base');
   const collection = await tx.rows.get('collections', collectionId);
   if (collection === undefined)
-    throw new ColonnadeError('not_found', 'there is no such collection', missingRecordOptions('collection'));
+    throw new ColonnadeError(
+      'not_found',
+      'there is no such collection',
+      missingRecordErrorOptions('collection'),
+    );
   tx.markChanged(`scope:${collectionEnv(collectionId, collection.owner)}`);
 }

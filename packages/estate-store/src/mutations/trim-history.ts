@@ -1,7 +1,7 @@
 import type { HistoryStore, RetentionPolicy } from '../port-history.ts';
 import type { RowStore } from '../records/rows.ts';
 import {
-  checkRetention,
+  checkRetentionPolicy,
   computeTrimCutoff,
   MAX_TRIM_PILLARS,
   MAX_TRIM_VERSIONS,
@@ -16,7 +16,7 @@ export async function trimHistory(
   rows: RowStore,
   { retention, after }: { retention: RetentionPolicy; after: string | undefined },
 ): ReturnType<HistoryStore['trimHistory']> {
-  checkRetention(retention);
+  checkRetentionPolicy(retention);
   let removed = 0;
   let lastPid = after;
   for (let scanned = 0; scanned < MAX_TRIM_PILLARS; scanned++) {

@@ -2,7 +2,7 @@ import type { Value } from '@colonnade/value';
 import type { Awaitable } from '../records/awaitable.ts';
 import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { PillarAddress, PillarRecord, VersionOp } from '../records/pillars.ts';
-import type { JsonField } from '../records/records.ts';
+import type { JsonFieldName } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 
 /**
@@ -26,7 +26,7 @@ export type Tx = {
 export type Packed<M> = {
   [F in keyof M]: F extends 'record'
     ? Packed<M[F]>
-    : F extends JsonField
+    : F extends JsonFieldName
       ? string
       : F extends 'value'
         ? unknown

@@ -15,7 +15,10 @@ const ALL_MINIONS = '*';
  * Dates the changes to pillars that were compiled at these clocks. The clock itself is no such date, because every
  * write advances it, including the registration of another minion.
  */
-export async function readChangeTicks(rows: RowStore, clocks: readonly number[]): Promise<FindChangeTick> {
+export async function loadMinionChangeTickLookup(
+  rows: RowStore,
+  clocks: readonly number[],
+): Promise<FindChangeTick> {
   if (clocks.length === 0) return (_, clock) => clock;
   const first = Math.min(...clocks);
   const last = Math.max(...clocks);

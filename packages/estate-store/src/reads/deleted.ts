@@ -1,6 +1,6 @@
 import type { PillarVersion } from '../records/pillars.ts';
 import type { RowStore } from '../records/rows.ts';
-import { checkPageLimit, type Page, type PageRequest } from '../rules/page.ts';
+import { checkPageLimit, type Page, type StorePageRequest } from '../rules/page.ts';
 
 /**
  * Lists the pillars whose last version is a deletion.
@@ -9,7 +9,7 @@ import { checkPageLimit, type Page, type PageRequest } from '../rules/page.ts';
 export async function listDeleted(
   rows: RowStore,
   { name }: { name?: string },
-  { after = '', limit }: PageRequest,
+  { after = '', limit }: StorePageRequest,
 ): Promise<Page<PillarVersion>> {
   checkPageLimit(limit);
   const deletions = await rows.findDeletions({ name, after, limit });

@@ -1,7 +1,7 @@
 import type { MinionFailureKind, MinionStateName } from '@colonnade/contracts';
 import {
-  credentialKey,
-  GENERATIONS_KEY,
+  credentialUsageKey,
+  GENERATIONS_REPORT_KEY,
   type MinionStateRow,
   masterReportKey,
   parseRefusedMinions,
@@ -51,11 +51,12 @@ export function createMinionStateReads(read: ReadRunner) {
       ),
     /** Returns the evidence about each token or enrollment, in the same order. */
     getCredentials: (incarnation: string, ids: readonly string[]) =>
-      getReports(incarnation, ids.map(credentialKey)),
+      getReports(incarnation, ids.map(credentialUsageKey)),
     /** Returns the last generation up to which no report is missing. */
     getReportedGeneration: (incarnation: string) =>
       read(
-        async (rows) => matchIncarnation(await rows.get('reports', GENERATIONS_KEY), incarnation)?.generation,
+        async (rows) =>
+          matchIncarnation(await rows.get('reports', GENERATIONS_REPORT_KEY), incarnation)?.generation,
       ),
   };
 }

@@ -1,8 +1,8 @@
-import type { PickReads } from '../port-bulk.ts';
+import type { BatchLookups } from '../port-bulk.ts';
 import type { ReadRunner } from './records.ts';
 
 /** Reads records by their keys or places, for the store and for its views. */
-export function createPickReads(read: ReadRunner): Omit<PickReads, 'listCollections'> {
+export function createBatchLookups(read: ReadRunner): Omit<BatchLookups, 'listCollections'> {
   return {
     pickPillars: (selector) => read((rows) => rows.find('pillars', { where: selector })),
     pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),

@@ -1,24 +1,29 @@
 import { hasOutline, LIMITS, readOutline } from '@colonnade/contracts';
 import { stringifyCanonical } from '@colonnade/value';
 import type { EstateStore, PillarFilter } from '../port.ts';
-import { type BulkReads, type PickReads, type PillarSearch, SEARCH_SLICE_SIZE } from '../port-bulk.ts';
+import {
+  type BatchLookups,
+  type BulkReads,
+  type PillarSearchFilter,
+  SEARCH_SLICE_SIZE,
+} from '../port-bulk.ts';
 import type { Awaitable } from '../records/awaitable.ts';
-import { toAppliedKey } from '../records/record-history.ts';
+import { toAppliedCommitNoteKey } from '../records/record-history.ts';
 import type { CollectionRecord } from '../records/records.ts';
 import type { RowStore, Where } from '../records/rows.ts';
 import type { ClockState } from '../rules/clock.ts';
-import { checkPageLimit, type PageRequest } from '../rules/page.ts';
+import { checkPageLimit, type StorePageRequest } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
 import { createMinionStateReads, type MinionStateReads } from './minion-states.ts';
 import { listNewestChanges } from './newest-changes.ts';
-import { createPickReads } from './picks.ts';
+import { createBatchLookups } from './picks.ts';
 import { findMoves, readReasons, readStates } from './record-history.ts';
 import { createRecordReads, type ReadRunner, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, listScopePids, readScopePage } from './scope-history.ts';
 
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
-  Omit<PickReads, 'listCollections'> &
+  Omit<BatchLookups, 'listCollections'> &
   MinionStateReads &
   Pick<
     EstateStore,
@@ -39,7 +44,7 @@ export function createReads(
 ): Reads {
   return {
     ...createRecordReads(read),
-    ...createPickReads(read),
+    ...createBatchLookups(read),
     ...createMinionStateReads(read),
     getPillar: (pid) => read((rows) => rows.get('pillars', pid)),
     findPillar: (tgtType, tgtId, name, pillarenv) =>
@@ -82,7 +87,7 @@ export function createReads(
     readStates: (table, key) => readInSnapshot((rows) => readStates(rows, table, key)),
     findMoves: (key) => readInSnapshot((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
-    wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedKey(tick) })),
+    wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedCommitNoteKey(tick) })),
     getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
     findSavedResponse: (scope) =>
@@ -96,7 +101,7 @@ export function createReads(
 }
 
 /** Another program's pillars have no pid until they are adopted, and are not listed. */
-function listPillars(rows: RowStore, { tgtTypes, master, ...rest }: PillarFilter, page: PageRequest) {
+function listPillars(rows: RowStore, { tgtTypes, master, ...rest }: PillarFilter, page: StorePageRequest) {
   // Nearly all pillars belong to minions. Adding a condition on the target makes MongoDB use an index that can skip
   // those pillars.
   const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
@@ -107,7 +112,7 @@ function listPillars(rows: RowStore, { tgtTypes, master, ...rest }: PillarFilter
 /**
  * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
  */
-async function listOutlines(rows: RowStore, page: PageRequest) {
+async function listOutlines(rows: RowStore, page: StorePageRequest) {
   const result = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
   return { ...result, rows: result.rows.filter(({ value }) => hasOutline(value)) };
 }
@@ -115,8 +120,8 @@ async function listOutlines(rows: RowStore, page: PageRequest) {
 /** Scans only the named scopes or the next slice, so that the time does not grow with the estate. */
 async function searchPillars(
   rows: RowStore,
-  search: PillarSearch,
-  { after = '', limit }: PageRequest,
+  search: PillarSearchFilter,
+  { after = '', limit }: StorePageRequest,
 ): ReturnType<BulkReads['searchPillars']> {
   checkPageLimit(limit);
   const { tgtTypes, pillarenvs, name, namePrefix, value, createdBy, updatedBy, sinceMs, untilMs } = search;

@@ -8,7 +8,7 @@ import {
   type TaskState,
 } from '../records/records.ts';
 import type { MembershipQuery, RowStore, Where } from '../records/rows.ts';
-import { checkPageLimit, type Page, type PageRequest, toMinionKey, toPage } from '../rules/page.ts';
+import { checkPageLimit, type Page, type StorePageRequest, toMinionKey, toPage } from '../rules/page.ts';
 
 export type ReadRunner = <T>(run: (rows: RowStore) => Awaitable<T>) => Promise<T>;
 
@@ -28,7 +28,7 @@ export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The record reads shared by all databases. Pages and lists are in key order. */
 export function createRecordReads(read: ReadRunner) {
-  const listPage = <T extends Table>(table: T, where: Where, pageRequest: PageRequest) =>
+  const listPage = <T extends Table>(table: T, where: Where, pageRequest: StorePageRequest) =>
     read((rows) => readPage(rows, table, where, pageRequest));
   const toKey = (master: string, id: string) => toMinionKey({ master, id });
   return {
@@ -38,7 +38,7 @@ export function createRecordReads(read: ReadRunner) {
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', toKey(master, id))),
-    listMinions: ({ search, ...filter }: MinionFilter, pageRequest: PageRequest) =>
+    listMinions: ({ search, ...filter }: MinionFilter, pageRequest: StorePageRequest) =>
       listPage('minions', { ...filter, id: { like: search } }, pageRequest),
     /** The minion states that were superseded after a tick, oldest first for each minion. This scans their history. */
     listPreviousMinionStates: (since: number) =>
@@ -64,19 +64,19 @@ export function createRecordReads(read: ReadRunner) {
         rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, MAX_COUNT),
       ),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', toKey(master, id))),
-    listInventories: (filter: InventoryFilter, pageRequest: PageRequest) =>
+    listInventories: (filter: InventoryFilter, pageRequest: StorePageRequest) =>
       listPage('inventories', filter, pageRequest),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),
     listTokens: () => read((rows) => rows.find('tokens')),
     getTemplate: (id: string) => read((rows) => rows.get('templates', id)),
-    listTemplates: (pageRequest: PageRequest) => listPage('templates', {}, pageRequest),
+    listTemplates: (pageRequest: StorePageRequest) => listPage('templates', {}, pageRequest),
     getTask: (id: string) => read((rows) => rows.get('tasks', id)),
-    listTasks: (filter: TaskFilter, pageRequest: PageRequest) => listPage('tasks', filter, pageRequest),
+    listTasks: (filter: TaskFilter, pageRequest: StorePageRequest) => listPage('tasks', filter, pageRequest),
     getService: (id: string) => read((rows) => rows.get('services', id)),
-    listServices: (pageRequest: PageRequest) => listPage('services', {}, pageRequest),
+    listServices: (pageRequest: StorePageRequest) => listPage('services', {}, pageRequest),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
     countSchemas: () => read((rows) => rows.count('schemas', {}, MAX_COUNT)),
-    listSchemas: (pageRequest: PageRequest) => listPage('schemas', {}, pageRequest),
+    listSchemas: (pageRequest: StorePageRequest) => listPage('schemas', {}, pageRequest),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
     hasReviews: () => read((rows) => rows.hasReviews()),
@@ -88,7 +88,7 @@ export function createRecordReads(read: ReadRunner) {
     /** Lists proposals, newest first, down to the ID `from` if it is given. */
     listProposals: (
       state: ProposalState | undefined,
-      { after: below, from, limit }: PageRequest & { from?: string },
+      { after: below, from, limit }: StorePageRequest & { from?: string },
     ) =>
       read(async (rows) => {
         checkPageLimit(limit);
@@ -105,7 +105,7 @@ export async function readPage<T extends Table>(
   rows: RowStore,
   table: T,
   where: Where,
-  { after, limit }: PageRequest,
+  { after, limit }: StorePageRequest,
 ): Promise<Page<RowByTable[T]>> {
   checkPageLimit(limit);
   const records = await rows.find(table, { where, after, limit: limit + 1 });

@@ -1,5 +1,5 @@
 // Consistent reads of a scope's history: the pillars that were in it, and their versions without values.
-import type { HistoryStore, ScopePage } from '../port-history.ts';
+import type { HistoryStore, ScopeHistoryPage } from '../port-history.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
 
@@ -12,7 +12,7 @@ export async function readScopePage(
   { incarnation, tick }: Clock,
   pillarenv: string,
   query: ScopePageQuery,
-): Promise<ScopePage> {
+): Promise<ScopeHistoryPage> {
   const { pids, next } = await findPids(rows, pillarenv, query);
   const newest = await rows.findBoundaryVersions(pids, 'last');
   const changed = newest.filter(({ op }) => op !== 'create');

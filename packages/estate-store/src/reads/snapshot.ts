@@ -1,11 +1,14 @@
-import type { EstateQuery, EstateSnapshot } from '../port.ts';
+import type { EstateSnapshot, EstateSnapshotQuery } from '../port.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
 import { type ClockState, inferChangesFromClock, MAX_CHANGED_KEYS } from '../rules/clock.ts';
 import { toMinionKey } from '../rules/page.ts';
 
 /** Returns the snapshot if the clock alone answers the query, or undefined if rows must be read. */
-export function buildClockOnlySnapshot(clock: ClockState, query: EstateQuery): EstateSnapshot | undefined {
+export function buildClockOnlySnapshot(
+  clock: ClockState,
+  query: EstateSnapshotQuery,
+): EstateSnapshot | undefined {
   const { scopes, masters, minions, tasks = [], inventories = [] } = query;
   if (
     query.collections ||
@@ -23,7 +26,7 @@ export function buildClockOnlySnapshot(clock: ClockState, query: EstateQuery): E
 export async function readSnapshot(
   rows: RowStore,
   clock: ClockState,
-  query: EstateQuery,
+  query: EstateSnapshotQuery,
 ): Promise<EstateSnapshot> {
   const { incarnation, tick } = clock;
   return {

@@ -39,7 +39,7 @@ export type SavedResponseDraft = {
 /** A response saved for replaying to a repeated request. */
 export type SavedResponse = SavedResponseDraft & { tick: number };
 
-export type Lease = { name: string; holder: string; fence: number; expiresAtMs: number };
+export type StoredLease = { name: string; holder: string; fence: number; expiresAtMs: number };
 
 /** The previous state of a record that was changed or deleted. */
 export type PreviousStateRow = {
@@ -55,5 +55,5 @@ export type PreviousStateRow = {
   tick: number;
 };
 
-/** The reason given for a tick, under its `toTickKey`, or the commit that it applied, under its `toAppliedKey`. */
-export type NoteRow = { id: string; reason: string; tick: number };
+/** The reason given for a tick, under its `toTickKey`, or the commit that it applied, under its `toAppliedCommitNoteKey`. */
+export type TickNoteRow = { id: string; reason: string; tick: number };

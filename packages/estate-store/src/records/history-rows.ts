@@ -19,7 +19,7 @@ export type NewestVersionsQuery = {
 };
 
 /** Reads of the history that each have an index, so that their cost doesn't depend on older versions. */
-export type HistoryRows = {
+export type VersionQueries = {
   /** With `sinceMs`, this sorts all versions of that period, because a wrong date can put times out of order. */
   findNewest(source: VersionSource, query: NewestVersionsQuery): Awaitable<VersionMetadata[]>;
   /** Returns the first version of each pillar after a tick or a time. */

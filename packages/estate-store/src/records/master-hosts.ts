@@ -1,8 +1,8 @@
 import type { LockoutCause, StatusSummary } from '@colonnade/contracts';
-import type { ReportRow } from './minion-states.ts';
+import type { LastSeenReportRow } from './minion-states.ts';
 
 /** The last verified report from one of the hosts that share a master's registration. */
-export type HostReport = {
+export type MasterHostStatus = {
   host: string;
   atMs: number;
   /** Stored rather than derived from `atMs`, because time in which Colonnade could not listen doesn't count. */
@@ -14,11 +14,11 @@ export type HostReport = {
 
 export type MasterHosts = {
   /** Newest first. */
-  hosts: HostReport[];
+  hosts: MasterHostStatus[];
   /** The last report that could not be verified. */
   lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
 };
 
-export function parseMasterHosts(report: ReportRow | undefined): MasterHosts {
+export function parseMasterHosts(report: LastSeenReportRow | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
 }

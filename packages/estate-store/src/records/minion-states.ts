@@ -36,14 +36,14 @@ export type MinionStateRow = {
   rejectedGeneration?: string;
   /** When this row was created. Rows from 0.5.0 lack it. */
   knownAtMs?: number;
-  /** JSON that says which hosts of its master have listed its Salt key. See `applyKeyReport`. */
+  /** JSON that says which hosts of its master have listed its Salt key. See `applySaltKeyReport`. */
   keys?: string;
   goneAtMs?: number;
   rekeyedAtMs?: number;
 };
 
 /** When a source last reported. Like `MinionStateRow`, this is evidence. */
-export type ReportRow = {
+export type LastSeenReportRow = {
   /** `master:ID`, `refused:MASTER`, `credential:ID` or `generations`. */
   id: string;
   incarnation: string;
@@ -73,11 +73,14 @@ export type RefusedMinion = {
   keyHosts?: readonly string[];
 };
 
-export function parseRefusedMinions(row: ReportRow | undefined, incarnation: string): RefusedMinion[] {
+export function parseRefusedMinions(
+  row: LastSeenReportRow | undefined,
+  incarnation: string,
+): RefusedMinion[] {
   return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];
 }
 
-export const GENERATIONS_KEY = 'generations';
+export const GENERATIONS_REPORT_KEY = 'generations';
 export const masterReportKey = (master: string): string => `master:${master}`;
 export const refusedMinionsKey = (master: string): string => `refused:${master}`;
-export const credentialKey = (id: string): string => `credential:${id}`;
+export const credentialUsageKey = (id: string): string => `credential:${id}`;

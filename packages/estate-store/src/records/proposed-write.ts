@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutations/mutations.ts';
-import type { DeferredStep } from '../mutations/pillars.ts';
+import type { DeferredSecretStep } from '../mutations/pillars.ts';
 import type { OutboxDraft } from './bookkeeping.ts';
-import { packFields, packText, unpackFields } from './value-text.ts';
+import { packFields, packValueAsText, unpackFields } from './value-text.ts';
 
 /** A write that was held back before it was stored. */
 export type ProposedWrite = {
@@ -16,7 +16,7 @@ export type ProposedWrite = {
  */
 const BARRIER = { kind: 'pillar.delete', pid: 'deferred-steps', expectTick: 1 } as const;
 
-export function getDeferredStep(mutation: Mutation): DeferredStep | undefined {
+export function getDeferredSecretStep(mutation: Mutation): DeferredSecretStep | undefined {
   return 'deferred' in mutation ? mutation.deferred : undefined;
 }
 
@@ -28,10 +28,12 @@ export function serializeProposedWrite(proposed: ProposedWrite): string {
   const hasKind = (...kinds: Mutation['kind'][]) =>
     proposed.mutations.some(({ kind }) => kinds.includes(kind));
   const needsBarrier =
-    proposed.mutations.some(getDeferredStep) ||
+    proposed.mutations.some(getDeferredSecretStep) ||
     (hasKind('repository.applied') && hasKind('pillar.move', 'pillar.restore'));
   const mutations = [...(needsBarrier ? [BARRIER] : []), ...proposed.mutations];
-  return JSON.stringify(mapFields({ ...proposed, mutations }, (fields) => packFields(fields, packText)));
+  return JSON.stringify(
+    mapFields({ ...proposed, mutations }, (fields) => packFields(fields, packValueAsText)),
+  );
 }
 
 export function parseProposedWrite<P extends ProposedWrite>(text: string): P {

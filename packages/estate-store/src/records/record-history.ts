@@ -21,7 +21,7 @@ export function previousStatePrefix(table: keyof RecordsWithHistory, key: string
 }
 
 /** The ID of the note that marks a tick as an apply. */
-export function toAppliedKey(tick: number): string {
+export function toAppliedCommitNoteKey(tick: number): string {
   return `applied:${toTickKey(tick)}`;
 }
 

@@ -6,8 +6,8 @@ import type {
   SignInIdentity,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import type { Lease, NoteRow, OutboxRow, PreviousStateRow, SavedResponse } from './bookkeeping.ts';
-import type { MinionStateRow, ReportRow } from './minion-states.ts';
+import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteRow } from './bookkeeping.ts';
+import type { LastSeenReportRow, MinionStateRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
 
 /**
@@ -80,7 +80,7 @@ export type ApiTokenRecord = {
   tick: number;
 };
 
-export type TemplateRecord = {
+export type TaskTemplateRecord = {
   id: string;
   name: string;
   /** A JSON Schema. The store does not validate it. */
@@ -137,7 +137,7 @@ export type InventoryRecord = {
   tick: number;
 };
 
-export type ServiceRecord = {
+export type OutsideServiceRecord = {
   id: string;
   /** The event types that the service may publish. The store does not interpret them. */
   types: Value;
@@ -199,7 +199,7 @@ export type ProposalRecord = {
  * The content of an open proposal, under the proposal's ID. It is stored separately so that listing proposals reads no
  * values.
  */
-export type ProposedRow = { id: string; content: string; tick: number };
+export type ProposalContentRow = { id: string; content: string; tick: number };
 
 /** The required shape of one merged pillar, for the minions of `base` or of a collection. */
 export type SchemaRecord = {
@@ -218,40 +218,40 @@ export type SchemaRecord = {
 };
 
 /** The records that are all stored the same way: whole, under a key, with the tick of their last change. */
-export type Records = {
+export type RecordByTable = {
   collections: CollectionRecord;
   masters: MasterRecord;
   minions: MinionRecord;
   tokens: ApiTokenRecord;
-  templates: TemplateRecord;
+  templates: TaskTemplateRecord;
   tasks: TaskRecord;
   inventories: InventoryRecord;
-  services: ServiceRecord;
+  services: OutsideServiceRecord;
   schemas: SchemaRecord;
   repositories: RepositoryRecord;
   protections: ProtectionRecord;
   proposals: ProposalRecord;
-  proposed: ProposedRow;
+  proposed: ProposalContentRow;
   former: PreviousStateRow;
-  notes: NoteRow;
+  notes: TickNoteRow;
   minion_states: MinionStateRow;
-  reports: ReportRow;
+  reports: LastSeenReportRow;
 };
 
 /** Everything that makes up an estate, apart from its clock. */
-export type RowByTable = Records & {
+export type RowByTable = RecordByTable & {
   pillars: PillarRecord;
   versions: PillarVersion;
   /** A view of the versions without their values. */
   marks: VersionMetadata;
   outbox: OutboxRow;
   answers: SavedResponse;
-  leases: Lease;
+  leases: StoredLease;
   /** A view of the leases that is used for copying. Only the fence is copied, because it must never decrease. */
-  fences: Pick<Lease, 'name' | 'fence'>;
+  fences: Pick<StoredLease, 'name' | 'fence'>;
 };
 export type Table = keyof RowByTable;
-export type RecordTable = keyof Records;
+export type RecordTable = keyof RecordByTable;
 
 /**
  * How a field is stored. `json` is a value as canonical text, which is never searched. `value` is a pillar's value,
@@ -440,7 +440,7 @@ const TABLES = {
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
 type JsonFieldNames<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
 /** Fields with these names are stored as text in every table. */
-export type JsonField = { [T in Table]: JsonFieldNames<Fields[T]> }[Table];
+export type JsonFieldName = { [T in Table]: JsonFieldNames<Fields[T]> }[Table];
 
 export const ALL_TABLES = Object.keys(TABLES) as readonly Table[];
 
@@ -464,7 +464,7 @@ export const RECORD_TABLES = ALL_TABLES.filter((table): table is RecordTable =>
 );
 
 /** A field's definition in the form that the adapters use. */
-export type StoredField = {
+export type FieldDefinition = {
   name: string;
   column: string;
   kind: FieldKind;
@@ -473,7 +473,7 @@ export type StoredField = {
 };
 
 export const TABLE_FIELDS = objectFromKeys(ALL_TABLES, (table) =>
-  Object.entries(TABLES[table]).map(([name, field]: [string, Field]): StoredField => {
+  Object.entries(TABLES[table]).map(([name, field]: [string, Field]): FieldDefinition => {
     const missing = field.endsWith('??') ? 'left out' : field.endsWith('?') ? 'undefined' : 'never';
     return { name, column: snakeCase(name), kind: field.replaceAll('?', '') as FieldKind, missing };
   }),

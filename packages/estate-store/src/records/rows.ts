@@ -1,8 +1,8 @@
 import type { Awaitable } from './awaitable.ts';
 import type { ChangeKey } from './bookkeeping.ts';
-import type { HistoryRows } from './history-rows.ts';
+import type { VersionQueries } from './history-rows.ts';
 import type { HistoryFloor, PillarRecord } from './pillars.ts';
-import type { JsonField, Records, RecordTable, RowByTable, Table } from './records.ts';
+import type { JsonFieldName, RecordByTable, RecordTable, RowByTable, Table } from './records.ts';
 
 type Scalar = string | number | boolean;
 
@@ -30,7 +30,7 @@ export type RowQuery = {
  * The database operations that the rules need inside an open transaction. Adapters implement them and know nothing
  * about the rules. A key is an ID, or `master/id`.
  */
-export type RowStore = HistoryRows & {
+export type RowStore = VersionQueries & {
   get<T extends Table>(table: T, key: string): Awaitable<RowByTable[T] | undefined>;
   /** Maps each key to its record, or to undefined if there is none. */
   getAll<T extends Table>(
@@ -54,7 +54,7 @@ export type RowStore = HistoryRows & {
   set<T extends RecordTable>(
     table: T,
     key: string,
-    change: PackedRowUpdate<Records[T]>,
+    change: PackedRowUpdate<RecordByTable[T]>,
     where?: Where,
   ): Awaitable<void>;
   delete(table: RecordTable, key: string): Awaitable<void>;
@@ -100,5 +100,5 @@ export type MembershipQuery = { masters?: readonly string[]; inEach: readonly (r
 export type MinionSelector = { collections?: readonly string[] | undefined; limit?: number };
 
 /** A record ready to write, with its values already serialized. */
-type PackedRow<R> = { [F in keyof R]: F extends JsonField ? string : R[F] };
+type PackedRow<R> = { [F in keyof R]: F extends JsonFieldName ? string : R[F] };
 type PackedRowUpdate<R> = { [F in keyof R]?: PackedRow<R>[F] | undefined };

@@ -7,7 +7,7 @@ import { ALL_TABLES, TABLE_FIELDS } from './records.ts';
  * them by their text no matter which release wrote them.
  * @throws ColonnadeError `value_invalid` if it is not a valid value
  */
-export function packText(value: Value): string {
+export function packValueAsText(value: Value): string {
   try {
     return hasEncMarker(value) ? stringifyCanonical(value) : stringifyOrdered(value);
   } catch (error) {
@@ -19,7 +19,7 @@ export function packText(value: Value): string {
 }
 
 /** Uses generous limits, so that a value that was valid when written can always be read. */
-export function unpackText(text: string): Value {
+export function unpackValueText(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }
 
@@ -34,7 +34,7 @@ export function packFields(fields: object, packValue: (value: Value) => unknown)
   const packed: Record<string, unknown> = { ...fields };
   for (const [name, field] of Object.entries(fields)) {
     if (name === 'value') packed.value = packValue(field);
-    else if (JSON_FIELDS.has(name)) packed[name] = packText(field);
+    else if (JSON_FIELDS.has(name)) packed[name] = packValueAsText(field);
   }
   return packed;
 }
@@ -43,6 +43,6 @@ export function packFields(fields: object, packValue: (value: Value) => unknown)
 export function unpackFields(packed: object): Record<string, unknown> {
   const fields: Record<string, unknown> = { ...packed };
   for (const [name, text] of Object.entries(packed))
-    if (name === 'value' || JSON_FIELDS.has(name)) fields[name] = unpackText(text);
+    if (name === 'value' || JSON_FIELDS.has(name)) fields[name] = unpackValueText(text);
   return fields;
 }

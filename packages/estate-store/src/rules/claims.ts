@@ -31,15 +31,15 @@ export type WriteBasis = {
  * The tick of the last commit that had any claim, and of the last that had a `LINK_CLAIM_PREFIX` claim, or 0 if there
  * was none. Both are stored in the clock's row.
  */
-export type ClaimMarks = { claimedTick: number; linkedTick: number };
+export type LastClaimTicks = { claimedTick: number; linkedTick: number };
 
 /**
  * @param readClaims returns the claims of all commits after a tick. It is called only if the marks are inconclusive
  * @throws ColonnadeError `conflict` with the reason `raced`
  */
-export async function checkBasis(
+export async function assertNoRacingWrites(
   { clock, dependsOn }: WriteBasis,
-  current: ClockState & ClaimMarks,
+  current: ClockState & LastClaimTicks,
   readClaims: (since: number) => Awaitable<readonly string[]>,
 ): Promise<void> {
   if (dependsOn.length === 0) return;
@@ -62,11 +62,11 @@ export function getClaimsToStore(basis: Pick<WriteBasis, 'claims'> | undefined):
 }
 
 /** Returns the updated marks for a commit that has at least one claim. */
-export function updateClaimMarks(
-  { linkedTick }: ClaimMarks,
+export function updateLastClaimTicks(
+  { linkedTick }: LastClaimTicks,
   claims: readonly string[],
   tick: number,
-): ClaimMarks {
+): LastClaimTicks {
   return { claimedTick: tick, linkedTick: claims.some(isLink) ? tick : linkedTick };
 }
 

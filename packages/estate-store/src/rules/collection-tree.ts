@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
+import { ColonnadeError, LIMITS, missingRecordErrorOptions } from '@colonnade/contracts/basics';
 import type { CollectionRecord } from '../records/records.ts';
 
 /** Facts about a collection's new position in the tree. Only needed when it has a parent. */
@@ -21,7 +21,7 @@ export function checkTreePosition(
     throw new ColonnadeError(
       'not_found',
       'no such parent collection',
-      missingRecordOptions('collection', 'parentId'),
+      missingRecordErrorOptions('collection', 'parentId'),
     );
   }
   if (position.isBelowItself) {

@@ -1,4 +1,4 @@
-import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts/basics';
+import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
 
 /**
  * Checks that a record has the expected tick.
@@ -14,7 +14,7 @@ export function checkExpectedTick(
     return;
   }
   if (record === undefined)
-    throw new ColonnadeError('not_found', `no such ${kind}`, missingRecordOptions(kind));
+    throw new ColonnadeError('not_found', `no such ${kind}`, missingRecordErrorOptions(kind));
   if (expect !== undefined && expect !== record.tick) {
     throw new ColonnadeError('precondition_failed', `the ${kind} has changed since it was read`);
   }
@@ -24,13 +24,13 @@ export function checkExpectedTick(
  * Deleting a record while expecting it to be absent is a bug in the caller.
  * @throws ColonnadeError bad_request
  */
-export function checkDeletable(expect: number | 'absent' | undefined): void {
+export function checkDeleteExpectsRecord(expect: number | 'absent' | undefined): void {
   if (expect !== 'absent') return;
   throw new ColonnadeError('bad_request', 'a delete cannot expect the record to be absent');
 }
 
 /** @throws ColonnadeError precondition_failed */
-export function checkUnchanged(isUnchanged: boolean): void {
+export function checkScopeUnchanged(isUnchanged: boolean): void {
   if (isUnchanged) return;
   throw new ColonnadeError(
     'precondition_failed',

@@ -1,5 +1,5 @@
 import { formatQuantity } from '@colonnade/contracts';
-import { ColonnadeError, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
+import { ColonnadeError, LIMITS, missingRecordErrorOptions } from '@colonnade/contracts/basics';
 import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
@@ -53,6 +53,6 @@ export function checkMembershipsKnown(collections: readonly string[], exists: (i
   throw new ColonnadeError(
     'not_found',
     'no such collection',
-    missingRecordOptions('collection', `collections.${missingIndex}`),
+    missingRecordErrorOptions('collection', `collections.${missingIndex}`),
   );
 }

@@ -8,7 +8,7 @@ type KeyListing = { host: string; fingerprint?: string | undefined; isAbsent?: t
  * @param key undefined if the host doesn't have it
  * @param hosts the hosts of the master that have not been forgotten
  */
-export function applyKeyReport(
+export function applySaltKeyReport(
   row: MinionStateRow,
   key: { fingerprint?: string | undefined } | undefined,
   { host, hosts, nowMs }: { host: string; hosts: readonly string[]; nowMs: number },

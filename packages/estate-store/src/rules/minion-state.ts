@@ -1,4 +1,4 @@
-import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/contracts';
+import type { MinionGenerationVerdict, MinionRequestOutcome, MinionStateName } from '@colonnade/contracts';
 import { isFromFuture } from '@colonnade/contracts/basics';
 import type { MinionStateRow } from '../records/minion-states.ts';
 
@@ -11,9 +11,9 @@ export function buildInitialMinionState(
 }
 
 /** Returns the row after a request. The newest request wins, in whatever order the reports arrive. */
-export function applyOutcome(
+export function applyPillarRequestOutcome(
   row: MinionStateRow,
-  outcome: MinionOutcome,
+  outcome: MinionRequestOutcome,
   { tick, nowMs }: { tick: number; nowMs: number },
 ): MinionStateRow {
   // A clock that is ahead, or has been set back since, must not make one outcome outlive all later ones.
@@ -45,9 +45,9 @@ const NO_FAILURE = {
 };
 
 /** Returns the row after a generation has processed the minion. */
-export function applyVerdict(
+export function applyGenerationVerdict(
   row: MinionStateRow,
-  { compiled, accepted, is_rejected: isRejected }: MinionVerdict,
+  { compiled, accepted, is_rejected: isRejected }: MinionGenerationVerdict,
   generation: string,
   findTick: (minion: MinionStateRow, clock: number) => number,
 ): MinionStateRow {
@@ -68,7 +68,7 @@ export function applyVerdict(
 }
 
 /** Returns the generation that a minion needs in order to be current, if it lacks one. */
-export function findMissingGeneration(row: MinionStateRow): string | undefined {
+export function findUnservedGeneration(row: MinionStateRow): string | undefined {
   const { servedTick, servedGeneration, acceptedGeneration, changedTick = 0 } = row;
   if (servedTick === undefined) return undefined;
   if (servedGeneration !== undefined && acceptedGeneration !== undefined)
@@ -89,5 +89,5 @@ function computeState(row: MinionStateRow): MinionStateName {
   if (row.fault !== undefined) return 'failed';
   if (row.isRejected) return 'rejected';
   if (row.servedTick === undefined) return 'unknown';
-  return findMissingGeneration(row) === undefined ? 'current' : 'behind';
+  return findUnservedGeneration(row) === undefined ? 'current' : 'behind';
 }

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 
-export type PageRequest = { after: string | undefined; limit: number };
+export type StorePageRequest = { after: string | undefined; limit: number };
 /**
  * Pass `next` to the following call to get the next page. Rows are in key order, so a row that changes does not move.
  */

@@ -2,7 +2,7 @@ import {
   ColonnadeError,
   collectionEnv,
   minionEnv,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   parseEnv,
   type ResolvedTarget,
 } from '@colonnade/contracts/basics';
@@ -42,7 +42,11 @@ export function checkCollectionTarget(
   collection: { owner: string } | undefined,
 ): void {
   if (collection === undefined)
-    throw new ColonnadeError('not_found', 'no such collection', missingRecordOptions('collection', 'tgtId'));
+    throw new ColonnadeError(
+      'not_found',
+      'no such collection',
+      missingRecordErrorOptions('collection', 'tgtId'),
+    );
   if (pillarenv === collectionEnv(tgtId, collection.owner)) return;
   throw new ColonnadeError(
     'conflict',

@@ -1,8 +1,8 @@
 import {
+  APPROVAL_EXEMPT_WRITE_KINDS,
+  type ApprovalExemptWriteKind,
   ColonnadeError,
   parseEnv,
-  ROUTINE_WRITE_KINDS,
-  type RoutineWriteKind,
 } from '@colonnade/contracts/basics';
 import type { Awaitable } from '../records/awaitable.ts';
 import type {
@@ -15,7 +15,7 @@ import type {
 import type { MembershipQuery } from '../records/rows.ts';
 import { getExplicitCollections } from './memberships.ts';
 import { toMinionKey } from './page.ts';
-import { listTrustedUsers } from './trust.ts';
+import { listApprovalExemptUsers } from './trust.ts';
 
 // Determines which protections a change affects. The store's guard and the file planner share this rule.
 
@@ -23,11 +23,11 @@ import { listTrustedUsers } from './trust.ts';
  * Permission for a write to get past a protection. It is valid only while the protection's record still has this tick.
  * With `only`, it covers nothing but these kinds of routine writes.
  */
-export type ProtectionPass = { id: string; tick: number; only?: readonly RoutineWriteKind[] };
+export type ProtectionExemption = { id: string; tick: number; only?: readonly ApprovalExemptWriteKind[] };
 
 /** How a write gets past protections. */
 export type ProtectionClearance = {
-  passes?: readonly ProtectionPass[];
+  passes?: readonly ProtectionExemption[];
   /**
    * Set if no user decided on the change: a minion's first registration, a rule-based membership, retention, or
    * generating a value that is missing or due for rotation.
@@ -81,7 +81,7 @@ export type FleetLookup = {
 };
 
 /** `routines` is set if the change reaches the protected minions only through these kinds of routine writes. */
-export type ProtectionHit = { protection: ProtectionRecord; routines?: readonly RoutineWriteKind[] };
+export type ProtectionHit = { protection: ProtectionRecord; routines?: readonly ApprovalExemptWriteKind[] };
 
 /** The minions that one part of a change affects. */
 type Reach = {
@@ -96,7 +96,7 @@ type Reach = {
   defaultsOwners: Set<string>;
 };
 
-export const KEY_BATCH_SIZE = 500;
+export const MINION_LOOKUP_BATCH_SIZE = 500;
 
 export async function findProtectionHits(
   protections: readonly ProtectionRecord[],
@@ -117,8 +117,8 @@ export async function findProtectionHits(
       hits.push({ protection });
       continue;
     }
-    const routines: RoutineWriteKind[] = [];
-    for (const routine of ROUTINE_WRITE_KINDS)
+    const routines: ApprovalExemptWriteKind[] = [];
+    for (const routine of APPROVAL_EXEMPT_WRITE_KINDS)
       if (await isProtectionReached(protection, reaches[routine], expandSubtrees, fleet))
         routines.push(routine);
     if (routines.length > 0) hits.push({ protection, routines });
@@ -146,7 +146,8 @@ async function isProtectionReached(
   const masters = [...reach.masters];
   if (reach.isEverybody) return true;
   // A trusted user's defaults end up in tasks that nobody reviews.
-  if (listTrustedUsers(protection, 'tasks').some((name) => reach.defaultsOwners.has(name))) return true;
+  if (listApprovalExemptUsers(protection, 'tasks').some((name) => reach.defaultsOwners.has(name)))
+    return true;
   if (rootId === undefined) {
     if (reach.hasMinion || reach.collections.size > 0) return true;
     return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
@@ -161,7 +162,7 @@ async function isProtectionReached(
 async function findReaches(
   footprint: ChangeFootprint,
   fleet: FleetLookup,
-): Promise<Record<'reviewed' | RoutineWriteKind, Reach>> {
+): Promise<Record<'reviewed' | ApprovalExemptWriteKind, Reach>> {
   const reviewed = createReach(footprint.masters);
   const tasks = createReach();
   const inventories = createReach();
@@ -240,8 +241,10 @@ async function readMinions(
   keys: readonly string[],
 ): Promise<(Memberships | undefined)[]> {
   const minions: (Memberships | undefined)[] = [];
-  for (let offset = 0; offset < keys.length; offset += KEY_BATCH_SIZE)
-    minions.push(...(await fleet.pickMinions(keys.slice(offset, offset + KEY_BATCH_SIZE))).values());
+  for (let offset = 0; offset < keys.length; offset += MINION_LOOKUP_BATCH_SIZE)
+    minions.push(
+      ...(await fleet.pickMinions(keys.slice(offset, offset + MINION_LOOKUP_BATCH_SIZE))).values(),
+    );
   return minions;
 }
 
@@ -261,7 +264,7 @@ export function createSubtreeExpander(
 type Rule = { field?: string; all?: Rule[]; any?: Rule[]; not?: Rule };
 
 /** Minions choose their own facts, so facts must not decide who is protected. @throws ColonnadeError conflict */
-export function checkProtectedRules(
+export function assertNoFactsInProtectedRules(
   protections: readonly ProtectionRecord[],
   collections: readonly Collection[],
 ): void {

@@ -9,7 +9,7 @@ export const MAX_TRIM_PILLARS = 100;
 export const MAX_TRIM_VERSIONS = 200;
 
 /** The versions of one pillar that determine where its history is cut. */
-export type RetentionBounds = {
+export type TrimBoundaryVersions = {
   newest: { tick: number; op: VersionOp };
   /** The tick of the newest version that falls outside the `keep` limit. */
   beyondKeep: number | undefined;
@@ -23,7 +23,7 @@ export type RetentionBounds = {
  * Returns the tick up to which versions are removed. The newest version is kept unless it is a deletion that is old
  * enough. In that case `removesAll` is true, and the pillar's entire history is removed.
  */
-export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: RetentionBounds): {
+export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: TrimBoundaryVersions): {
   upTo: number;
   removesAll: boolean;
 } {
@@ -33,7 +33,7 @@ export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: RetentionB
 }
 
 /** @throws ColonnadeError bad_request */
-export function checkRetention({ keep, beforeMs }: RetentionPolicy): void {
+export function checkRetentionPolicy({ keep, beforeMs }: RetentionPolicy): void {
   const isCount = keep === undefined || (Number.isSafeInteger(keep) && keep >= 1);
   const isTime = beforeMs === undefined || Number.isSafeInteger(beforeMs);
   if (isCount && isTime) return;

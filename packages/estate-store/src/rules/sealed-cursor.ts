@@ -4,10 +4,10 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
  * A position in the list of encrypted values. The list has the pillars in pid order, followed by the versions in pid
  * and tick order.
  */
-export type SealedCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };
+export type SealedValuesCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };
 
 /** @throws ColonnadeError `bad_request` */
-export function parseSealedCursor(after: string | undefined): SealedCursor {
+export function parseSealedValuesCursor(after: string | undefined): SealedValuesCursor {
   if (after === undefined) return { table: 'pillars', pid: '', tick: -1 };
   const [table, tick, ...pid] = after.split(' ');
   if ((table !== 'pillars' && table !== 'versions') || !/^-?\d+$/u.test(tick ?? ''))
@@ -16,8 +16,8 @@ export function parseSealedCursor(after: string | undefined): SealedCursor {
 }
 
 /** @param last undefined at the end of a table, which moves the cursor to the next table or ends the list */
-export function formatSealedCursor(
-  table: SealedCursor['table'],
+export function formatSealedValuesCursor(
+  table: SealedValuesCursor['table'],
   last: { pid: string; tick: number } | undefined,
 ): string | undefined {
   if (last !== undefined) return `${table} ${last.tick} ${last.pid}`;

@@ -1,7 +1,7 @@
 import {
   ColonnadeError,
   LIMITS,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   taskEnv,
   taskTemplateEnv,
   zUserSub,
@@ -57,7 +57,11 @@ export function checkTaskReferences(
   exists: { template: boolean; minion: (index: number) => boolean; collection: (index: number) => boolean },
 ): void {
   if (!exists.template)
-    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'templateId'));
+    throw new ColonnadeError(
+      'not_found',
+      'no such template',
+      missingRecordErrorOptions('template', 'templateId'),
+    );
   const minionIndex = draft.minions.findIndex((_, index) => !exists.minion(index));
   if (minionIndex >= 0) {
     throw new ColonnadeError('unknown_minion', 'the master has no such minion', {
@@ -69,7 +73,7 @@ export function checkTaskReferences(
   throw new ColonnadeError(
     'not_found',
     'no such collection',
-    missingRecordOptions('collection', `collections.${collectionIndex}`),
+    missingRecordErrorOptions('collection', `collections.${collectionIndex}`),
   );
 }
 
@@ -77,7 +81,7 @@ export function checkTaskReferences(
  * @throws ColonnadeError bad_request (no targets, a duplicate, too many, or an end time that contradicts the state) |
  * not_found (template)
  */
-export function checkTaskCopy(
+export function checkImportedTask(
   copy: TaskTargets & Pick<TaskRecord, 'state' | 'endedAtMs'>,
   hasTemplate: boolean,
 ): void {
@@ -93,29 +97,33 @@ export function checkTaskCopy(
     );
   }
   if (!hasEnded && !hasTemplate) {
-    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'templateId'));
+    throw new ColonnadeError(
+      'not_found',
+      'no such template',
+      missingRecordErrorOptions('template', 'templateId'),
+    );
   }
 }
 
 /** @throws ColonnadeError not_found | conflict (the task has ended) | bad_request (the pillarenv does not match) */
-export function checkTaskTarget(
+export function checkTaskAcceptsPillar(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   task: { state: TaskState; isNew?: boolean } | undefined,
 ): void {
   if (task === undefined)
-    throw new ColonnadeError('not_found', 'no such task', missingRecordOptions('task', 'tgtId'));
+    throw new ColonnadeError('not_found', 'no such task', missingRecordErrorOptions('task', 'tgtId'));
   if (isEndState(task.state) && task.isNew !== true)
     throw new ColonnadeError('conflict', 'the task has ended');
   if (pillarenv !== taskEnv(tgtId)) throw wrongEnvError('task');
 }
 
 /** @throws ColonnadeError not_found | bad_request (the pillarenv does not match) */
-export function checkTemplateTarget(
+export function checkTemplateAcceptsPillar(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   exists: boolean,
 ): void {
   if (!exists)
-    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'tgtId'));
+    throw new ColonnadeError('not_found', 'no such template', missingRecordErrorOptions('template', 'tgtId'));
   const prefix = taskTemplateEnv(tgtId, '');
   if (!pillarenv.startsWith(prefix) || !zUserSub.safeParse(pillarenv.slice(prefix.length)).success) {
     throw wrongEnvError('template');

@@ -1,4 +1,4 @@
-import type { RoutineWriteKind } from '@colonnade/contracts/basics';
+import type { ApprovalExemptWriteKind } from '@colonnade/contracts/basics';
 import type { ProtectionRecord } from '../records/records.ts';
 
 // A protection's `trusted` list holds entries of the form `NAME` or `NAME:ROUTINE`. User names cannot contain a colon,
@@ -8,9 +8,9 @@ import type { ProtectionRecord } from '../records/records.ts';
  * Returns the users who need no approval for this kind of write, or for any kind if none is given. A bare name covers
  * them all.
  */
-export function listTrustedUsers(
+export function listApprovalExemptUsers(
   { trusted }: Pick<ProtectionRecord, 'trusted'>,
-  routine?: RoutineWriteKind,
+  routine?: ApprovalExemptWriteKind,
 ): string[] {
   return trusted.flatMap((entry) => {
     const [name = '', kind = routine] = entry.split(':');

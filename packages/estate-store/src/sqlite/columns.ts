@@ -36,14 +36,14 @@ export function toValueColumns(text: string): [value: string, keyOrder: string |
  * Returns the SQL expression that rejoins the two columns. A reader may open a file before any writer has added
  * `key_order`, in which case the name resolves to the NULL in the enclosing query.
  */
-export function selectValue(table: string): string {
+export function buildValueSelectSql(table: string): string {
   const joined = `SELECT json_set(o.value, '$."$order"', key_order) FROM main.${table} o
     WHERE o.pid = ${table}.pid AND o.tick = ${table}.tick AND key_order IS NOT NULL`;
   return `coalesce(iif(is_secret, (SELECT (${joined}) FROM (SELECT NULL AS key_order)), NULL), value)`;
 }
 
-/** Selects a column that older files may lack, with the same fallback as `selectValue`. */
-export function selectAddedColumn(table: string, column: string, key: readonly string[]): string {
+/** Selects a column that older files may lack, with the same fallback as `buildValueSelectSql`. */
+export function buildAddedColumnSelectSql(table: string, column: string, key: readonly string[]): string {
   const isSameRow = key.map((keyColumn) => `o.${keyColumn} = ${table}.${keyColumn}`).join(' AND ');
   return `(SELECT (SELECT ${column} FROM main.${table} o WHERE ${isSameRow}) FROM (SELECT NULL AS ${column}))`;
 }

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { stringifyCanonical } from '@colonnade/value';
-import { unpackText } from '../records/value-text.ts';
+import { unpackValueText } from '../records/value-text.ts';
 
 /** A connection with its prepared statements. It offers no iterators, because an open iterator pins an old snapshot. */
 export type Db = {
@@ -33,7 +33,7 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
     enableForeignKeyConstraints: true,
   });
   raw.function('sorted_text', { deterministic: true }, (text) =>
-    stringifyCanonical(unpackText(String(text))),
+    stringifyCanonical(unpackValueText(String(text))),
   );
   const statements = new Map<string, StatementSync>();
   const arrayStatements = new Map<string, StatementSync>();

@@ -1,5 +1,5 @@
 import type { SQLInputValue } from 'node:sqlite';
-import type { HistoryRows, VersionKey, VersionSource } from '../records/history-rows.ts';
+import type { VersionKey, VersionQueries, VersionSource } from '../records/history-rows.ts';
 import { snakeCase } from '../records/records.ts';
 import type { Db } from './connection.ts';
 import { IS_OUTLINE, IS_RELOCATION } from './schema.ts';
@@ -16,7 +16,7 @@ function buildSourceClause(
   return `INDEXED BY pillar_versions_by_${indexKind} WHERE pillarenv ${IN_JSON_LIST}`;
 }
 
-export function createHistoryRows(db: Db): HistoryRows {
+export function createVersionQueries(db: Db): VersionQueries {
   const readPids = (sql: string, ...params: SQLInputValue[]) =>
     db.allAsArrays(sql, ...params).flat() as string[];
   const filterPids = (pids: readonly string[], filter: string, ...params: SQLInputValue[]) =>

@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
-import { unpackText } from '../records/value-text.ts';
+import { unpackValueText } from '../records/value-text.ts';
 import { keyInUseError } from '../rules/key-use.ts';
-import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
+import { formatSealedValuesCursor, parseSealedValuesCursor } from '../rules/sealed-cursor.ts';
 import type { Db } from './connection.ts';
 import type { WriterJobs } from './protocol.ts';
 
@@ -29,7 +29,7 @@ export function listSealed(
   kid: string,
   { after, limit }: { after: string | undefined; limit: number },
 ): { rows: SealedRow[]; next: string | undefined } {
-  const { table, pid, tick } = parseSealedCursor(after);
+  const { table, pid, tick } = parseSealedValuesCursor(after);
   const tableName = table === 'pillars' ? 'pillars' : 'pillar_versions';
   // Read only keys and sizes first, so that no more values are loaded than fit on a page.
   const entries = db.all<Row>(
@@ -48,7 +48,7 @@ export function listSealed(
   });
   const last = pageEntries.at(-1);
   const isEnd = pageEntries.length === entries.length && entries.length < limit;
-  return { rows, next: formatSealedCursor(table, isEnd ? undefined : last) };
+  return { rows, next: formatSealedValuesCursor(table, isEnd ? undefined : last) };
 }
 
 /** Returns the leading rows that fit in SEALED_PAGE_BYTES, but always at least one. */
@@ -68,7 +68,7 @@ function toSealedRow({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): Se
     tgtId: tgt_id,
     pillarenv,
     name,
-    value: unpackText(value),
+    value: unpackValueText(value),
   };
 }
 

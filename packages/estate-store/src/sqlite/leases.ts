@@ -1,4 +1,4 @@
-import type { Lease } from '../records/bookkeeping.ts';
+import type { StoredLease } from '../records/bookkeeping.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { Db } from './connection.ts';
 import type { WriterJobs } from './protocol.ts';
@@ -13,7 +13,7 @@ export function acquireLease(
   db: Db,
   request: WriterJobs['acquireLease']['ask'],
   nowMs: number,
-): Lease | undefined {
+): StoredLease | undefined {
   const { name, holder, ttlMs } = request;
   checkTtl(ttlMs);
   const row = db.get<LeaseRow>('SELECT holder, fence, expires_at_ms FROM leases WHERE name = ?', name);

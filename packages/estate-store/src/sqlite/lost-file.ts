@@ -26,7 +26,7 @@ export function watchEstateFile(path: string, writeBack: () => Promise<void>): N
 }
 
 /** Copies the open estate to its path, which must be free. The connection stays on the lost file and refuses writes. */
-export async function rescueEstate(db: Db, path: string): Promise<void> {
+export async function recreateLostEstateFile(db: Db, path: string): Promise<void> {
   const tempPath = `${path}.${process.pid}.new`;
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {

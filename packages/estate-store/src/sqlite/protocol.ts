@@ -4,7 +4,7 @@ import type { MinionEvidence } from '../mutations/record-minion-evidence.ts';
 import type { BatchHeader } from '../mutations/transaction.ts';
 import type { RetentionPolicy } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
-import type { Clock, Lease } from '../records/bookkeeping.ts';
+import type { Clock, StoredLease } from '../records/bookkeeping.ts';
 import type { PackedError } from './errors.ts';
 
 /**
@@ -12,14 +12,14 @@ import type { PackedError } from './errors.ts';
  * structured clone would give their objects a prototype, and the tables store text anyway.
  */
 
-export type PackedResult =
+export type PackedWriteBatchResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: string; tick: number };
 
 export type WriterJobs = {
-  write: { ask: PackedBatch; answer: PackedResult };
+  write: { ask: PackedBatch; answer: PackedWriteBatchResult };
   dropOutbox: { ask: { tick: number; index: number; lease: string; fence: number }; answer: undefined };
-  acquireLease: { ask: { name: string; holder: string; ttlMs: number }; answer: Lease | undefined };
+  acquireLease: { ask: { name: string; holder: string; ttlMs: number }; answer: StoredLease | undefined };
   trimHistory: {
     ask: { retention: RetentionPolicy; after: string | undefined };
     answer: { removed: number; next: string | undefined };

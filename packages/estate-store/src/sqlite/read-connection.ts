@@ -6,7 +6,7 @@ import { assertSchemaSupported } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';
 import { toStoreError } from './errors.ts';
 import { readSchemaVersion } from './migrate.ts';
-import { createRows, type SqliteRows } from './rows.ts';
+import { createRowStore, type SqliteRowStore } from './rows.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
 /**
@@ -19,18 +19,18 @@ export type ReadConnection = {
    * transaction. It ends with the last of them, before the event loop continues.
    * @throws ColonnadeError `unavailable` when the store cannot answer
    */
-  read<T>(run: (rows: SqliteRows, clock: ClockState, db: Db) => Awaitable<T>): Promise<T>;
+  read<T>(run: (rows: SqliteRowStore, clock: ClockState, db: Db) => Awaitable<T>): Promise<T>;
   /**
    * Like `read`, but caches the result until the next write, which SQLite reports exactly. Callers must not modify the
    * result.
    * @param key a cache key that uniquely identifies what is read
    */
-  readCached<T>(key: string, run: (rows: SqliteRows) => T): Promise<T>;
+  readCached<T>(key: string, run: (rows: SqliteRowStore) => T): Promise<T>;
   close(): void;
 };
 
 /** An open file and its number of active readers. */
-type Session = { db: Db; rows: SqliteRows; readers: number; clock: ClockState | undefined };
+type Session = { db: Db; rows: SqliteRowStore; readers: number; clock: ClockState | undefined };
 
 export function createReadConnection(path: string, busyTimeoutMs: number): ReadConnection {
   let session: Session | undefined;
@@ -49,7 +49,7 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
     if (session !== undefined && isReplaced(session.db)) retire(session);
     if (session !== undefined) return session;
     const db = openReadOnly(path, busyTimeoutMs);
-    session = { db, rows: createRows(db), readers: 0, clock: undefined };
+    session = { db, rows: createRowStore(db), readers: 0, clock: undefined };
     return session;
   };
   const begin = ({ db }: Session): ClockState => {

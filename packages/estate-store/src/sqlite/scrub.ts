@@ -1,7 +1,7 @@
 import type { Db } from './connection.ts';
 
 /** Erases the traces of purged values from the file. */
-export type Scrubber = {
+export type PurgedValueScrubber = {
   /**
    * Runs the pending scrub, if any. A failed scrub is retried only with `shouldRetry`, so that it does not delay every
    * write.
@@ -18,7 +18,7 @@ const READER_WAIT_MS = 1000;
  * space, but not the copies that SQLite makes when it moves cells between pages. Only VACUUM, which rewrites every
  * page, removes those. A pending scrub is recorded in the file so that it survives a crash.
  */
-export function createScrubber(db: Db, busyTimeoutMs: number): Scrubber {
+export function createPurgedValueScrubber(db: Db, busyTimeoutMs: number): PurgedValueScrubber {
   let vacuumedTick = 0;
   let attemptedTick = 0;
   return {

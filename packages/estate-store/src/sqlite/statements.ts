@@ -3,19 +3,19 @@ import type { SQLInputValue } from 'node:sqlite';
 import { toPlain } from '@colonnade/value';
 import {
   ALL_TABLES,
+  type FieldDefinition,
   type FieldKind,
   getKeyFields,
   objectFromKeys,
   type RowByTable,
-  type StoredField,
   snakeCase,
   TABLE_FIELDS,
   type Table,
 } from '../records/records.ts';
 import type { RangeCondition, RowQuery, Where } from '../records/rows.ts';
-import { unpackText } from '../records/value-text.ts';
+import { unpackValueText } from '../records/value-text.ts';
 import { parseMinionCursor } from '../rules/page.ts';
-import { selectAddedColumn, selectValue } from './columns.ts';
+import { buildAddedColumnSelectSql, buildValueSelectSql } from './columns.ts';
 import type { Db } from './connection.ts';
 import { SCHEMA_ADDITIONS } from './schema.ts';
 
@@ -28,15 +28,15 @@ const SQL_TABLE_NAMES: { readonly [T in Table]?: string } = {
 };
 const toTableName = (table: Table) => SQL_TABLE_NAMES[table] ?? table;
 export const toColumnName = (name: string) => (name === 'index' ? 'idx' : snakeCase(name));
-export const listColumnNames = ({ name, kind }: StoredField) =>
+export const listColumnNames = ({ name, kind }: FieldDefinition) =>
   kind === 'value' ? [name, 'key_order'] : [toColumnName(name)];
-function buildSelectExpression(table: Table, { name, kind }: StoredField): string {
+function buildSelectExpression(table: Table, { name, kind }: FieldDefinition): string {
   const tableName = toTableName(table);
   const column = toColumnName(name);
-  if (kind === 'value') return selectValue(tableName);
+  if (kind === 'value') return buildValueSelectSql(tableName);
   // The fallback needs the table itself. `emulateAddedColumns` covers the tables that were added too.
   if (tableName in SCHEMA_ADDITIONS || !(`${tableName}.${column}` in SCHEMA_ADDITIONS)) return column;
-  return selectAddedColumn(tableName, column, getKeyFields(table).map(toColumnName));
+  return buildAddedColumnSelectSql(tableName, column, getKeyFields(table).map(toColumnName));
 }
 
 /** Memberships are stored in their own table, and are selected as ordered JSON lists. */
@@ -51,11 +51,11 @@ const isMembership = (table: Table, name: string) => table === 'minions' && MEMB
 
 const FIELD_READERS: { readonly [K in FieldKind]?: (raw: never) => unknown } = {
   flag: (flag: number) => flag === 1,
-  list: unpackText,
-  plain: (text: string) => toPlain(unpackText(text)),
-  minions: (text: string) => (unpackText(text) as string[]).map(parseMinionCursor),
-  json: unpackText,
-  value: unpackText,
+  list: unpackValueText,
+  plain: (text: string) => toPlain(unpackValueText(text)),
+  minions: (text: string) => (unpackValueText(text) as string[]).map(parseMinionCursor),
+  json: unpackValueText,
+  value: unpackValueText,
 };
 
 /** The fixed statements for each table. */
@@ -88,7 +88,7 @@ export function toRow<T extends Table>(table: T, values: readonly unknown[]): Ro
   const row: Record<string, unknown> = {};
   const fields = TABLE_FIELDS[table];
   for (let i = 0; i < fields.length; i++) {
-    const { name, kind, missing } = fields[i] as StoredField;
+    const { name, kind, missing } = fields[i] as FieldDefinition;
     const column = values[i];
     if (missing === 'left out' && (column === null || (kind === 'list' && column === '[]'))) continue;
     const read = FIELD_READERS[kind];
@@ -124,7 +124,7 @@ export const IN_JSON_LIST = 'IN (SELECT value FROM json_each(?))';
 export const COLLECTION_MEMBERS = `master, minion_id FROM minion_collections WHERE collection_id ${IN_JSON_LIST}`;
 const IS_MEMBER = `(master, id) IN (SELECT ${COLLECTION_MEMBERS})`;
 /** Tests one minion's memberships, whereas `IS_MEMBER` first lists all members. */
-export const IS_ALSO_MEMBER = `EXISTS (SELECT 1 FROM minion_collections c
+export const MINION_IN_COLLECTIONS_SQL = `EXISTS (SELECT 1 FROM minion_collections c
   WHERE c.master = minions.master AND c.minion_id = minions.id AND +c.collection_id ${IN_JSON_LIST})`;
 
 /** Builds the conditions of a `WHERE` clause, and appends their parameters to `params`. */

@@ -2,12 +2,17 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey, Clock } from '../records/bookkeeping.ts';
-import { type ClaimMarks, checkBasis, getClaimsToStore, updateClaimMarks } from '../rules/claims.ts';
+import {
+  assertNoRacingWrites,
+  getClaimsToStore,
+  type LastClaimTicks,
+  updateLastClaimTicks,
+} from '../rules/claims.ts';
 import type { ClockState } from '../rules/clock.ts';
 import type { Db } from './connection.ts';
 import { readClosedKids } from './key-use.ts';
 import { createPillarWriter } from './pillars.ts';
-import { createRows } from './rows.ts';
+import { createRowStore } from './rows.ts';
 
 const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, changes_floor AS "changesFloor",
   ifnull(claimed_tick, 0) AS "claimedTick", ifnull(linked_tick, 0) AS "linkedTick"`;
@@ -17,16 +22,16 @@ const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, 
  * interleave.
  */
 export function createTransaction(db: Db, changeTicksKept: number): Transaction {
-  const rows = createRows(db);
+  const rows = createRowStore(db);
   return {
     rows,
     readClock: () => ({ ...requireClock(db.get<Clock>('SELECT incarnation, tick FROM meta')) }),
     readClosedKids: () => readClosedKids(db),
     readProtections: () => rows.find('protections'),
     async writeTick({ by, atMs, events, basis }, run) {
-      const clock = requireClock(db.get<ClockState & ClaimMarks>(NEXT_TICK));
+      const clock = requireClock(db.get<ClockState & LastClaimTicks>(NEXT_TICK));
       const { incarnation, tick } = clock;
-      if (basis !== undefined) await checkBasis(basis, clock, (since) => readClaims(db, since));
+      if (basis !== undefined) await assertNoRacingWrites(basis, clock, (since) => readClaims(db, since));
       const changedKeys = new Set<ChangeKey>();
       const markChanged: Tx['markChanged'] = (key) => void changedKeys.add(key);
       await run({ tick, by, atMs, markChanged, rows, pillars: createPillarWriter(db, { tick, by, atMs }) });
@@ -53,10 +58,10 @@ function readClaims(db: Db, since: number): string[] {
     .map(({ claim }) => claim);
 }
 
-function storeClaims(db: Db, claims: readonly string[], clock: Clock & ClaimMarks): void {
+function storeClaims(db: Db, claims: readonly string[], clock: Clock & LastClaimTicks): void {
   if (claims.length === 0) return;
   for (const claim of claims) db.run('INSERT INTO claims VALUES (?, ?)', clock.tick, claim);
-  const { claimedTick, linkedTick } = updateClaimMarks(clock, claims, clock.tick);
+  const { claimedTick, linkedTick } = updateLastClaimTicks(clock, claims, clock.tick);
   db.run('UPDATE meta SET claimed_tick = ?, linked_tick = ?', claimedTick, linkedTick);
 }
 

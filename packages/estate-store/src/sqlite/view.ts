@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import type { EstateView, ViewRows } from '../port-bulk.ts';
+import type { EstateView, EstateViewRowByTable } from '../port-bulk.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
-import { createPickReads } from '../reads/picks.ts';
+import { createBatchLookups } from '../reads/picks.ts';
 import { toStoreError, withStoreErrors } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
-import { createRows, readPages } from './rows.ts';
+import { createRowStore, readPages } from './rows.ts';
 
 const PAGE_ROWS = 100;
 
@@ -22,20 +22,20 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
     return readClock(db);
   });
   const { incarnation, tick } = clock;
-  const rows = createRows(db);
+  const rows = createRowStore(db);
   return {
-    ...createPickReads(async (run) => withStoreErrors(() => run(rows))),
+    ...createBatchLookups(async (run) => withStoreErrors(() => run(rows))),
     clock: { incarnation, tick },
     listCollections: () =>
       cache.read(rows, clock).then(cache.save, (error: unknown) => {
         throw toStoreError(error);
       }),
-    async *pages<K extends keyof ViewRows>(table: K) {
+    async *pages<K extends keyof EstateViewRowByTable>(table: K) {
       const pages = readPages(db, table, PAGE_ROWS, table === 'pillars' ? PILLAR_ORDER : undefined);
       for (;;) {
         const { value: page, done } = withStoreErrors(() => pages.next());
         if (done) return;
-        yield page as ViewRows[K][];
+        yield page as EstateViewRowByTable[K][];
         // Pages are read synchronously, so yield between them to let other requests run.
         await setImmediate();
       }

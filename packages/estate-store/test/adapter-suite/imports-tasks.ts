@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore, EstateView, ImportChange, ViewRows } from '@colonnade/estate-store';
+import type { EstateStore, EstateView, EstateViewRowByTable, ImportChange } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue } from '@colonnade/value';
 
@@ -35,8 +35,11 @@ async function apply(store: EstateStore, id: string, ...rawChanges: readonly unk
   return (await store.applyImport(id, batch)).clock.tick;
 }
 
-async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Promise<ViewRows[K][]> {
-  const rows: ViewRows[K][] = [];
+async function readAll<K extends keyof EstateViewRowByTable>(
+  view: EstateView,
+  table: K,
+): Promise<EstateViewRowByTable[K][]> {
+  const rows: EstateViewRowByTable[K][] = [];
   for await (const page of view.pages(table)) rows.push(...page);
   return rows;
 }

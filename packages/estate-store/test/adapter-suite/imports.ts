@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore, EstateView, ImportChange, ViewRows } from '@colonnade/estate-store';
+import type { EstateStore, EstateView, EstateViewRowByTable, ImportChange } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 
@@ -17,8 +17,11 @@ async function apply(
   return await store.applyImport(id, { changes: changes.length, by: 'bob', atMs: h.NOW_MS, events });
 }
 
-async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Promise<ViewRows[K][]> {
-  const rows: ViewRows[K][] = [];
+async function readAll<K extends keyof EstateViewRowByTable>(
+  view: EstateView,
+  table: K,
+): Promise<EstateViewRowByTable[K][]> {
+  const rows: EstateViewRowByTable[K][] = [];
   for await (const page of view.pages(table)) rows.push(...page);
   return rows;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { KeyPage } from '@colonnade/contracts';
+import type { AcceptedMinionKeyPage } from '@colonnade/contracts';
 import { type EstateStore, parseMasterHosts } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
@@ -25,7 +25,7 @@ async function prepare(store: EstateStore) {
     nowMs: 1,
     status: { master: 'm2', host: 'x', keys: buildKeyPage(IDS) },
   });
-  const report = async (host: string, keys: KeyPage, nowMs = h.NOW_MS) => {
+  const report = async (host: string, keys: AcceptedMinionKeyPage, nowMs = h.NOW_MS) => {
     await store.recordMinionEvidence({ clock, nowMs, status: { master: 'm1', host, keys } });
     const rows = await store.getMinionStates(clock.incarnation, minions);
     return rows.flatMap((row) => (row?.goneAtMs === undefined ? [] : row.id));

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
+import type { MinionGenerationVerdict, MinionRequestOutcome } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
 const NOW_MS = h.NOW_MS;
 const WEB = { master: 'm1', id: 'web' };
-const servedOutcome = (atMs: number, clock: number, generation?: string): MinionOutcome => ({
+const servedOutcome = (atMs: number, clock: number, generation?: string): MinionRequestOutcome => ({
   ...WEB,
   at_ms: NOW_MS + atMs,
   clock,
   generation,
 });
-const failedOutcome = (atMs: number): MinionOutcome => ({
+const failedOutcome = (atMs: number): MinionRequestOutcome => ({
   ...WEB,
   at_ms: NOW_MS + atMs,
   fault: 'data',
@@ -23,7 +23,7 @@ const compiledEvidence = (
   id: string,
   digest: string,
   clock: number,
-  overrides: Partial<MinionVerdict> = {},
+  overrides: Partial<MinionGenerationVerdict> = {},
 ) => ({
   generation: { id, verdicts: [{ ...WEB, compiled: { digest, clock }, is_rejected: false, ...overrides }] },
 });

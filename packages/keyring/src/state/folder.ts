@@ -10,10 +10,10 @@ import {
   replaceStateFile,
   toStateError,
 } from './files.ts';
-import type { KmsState } from './state.ts';
+import type { KmsStateStore } from './state.ts';
 
 /** Stores the state under `dir`, one file per entry. The file system settles races between processes. */
-export function createFolderState(dir: string): KmsState {
+export function createFolderState(dir: string): KmsStateStore {
   const locate = (name: string) => path.join(dir, name);
   const stat = (name: string) => statSync(locate(name), { throwIfNoEntry: false });
   return {

@@ -2,19 +2,19 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contracts';
+import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY_NAME } from '@colonnade/contracts';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { openVersionFiles } from '../versions.ts';
 import { openStateDir } from './files.ts';
 import { createFolderState } from './folder.ts';
-import { openReplica, type ReplicaOptions, readStreamCopy } from './replica.ts';
+import { openReplica, type ReplicaOptions, readLocalStreamCopy } from './replica.ts';
 import {
   createInitialSnapshot,
   createNextSnapshot,
-  openSnapshot,
   type StateEntries,
   type StateSnapshot,
   sealSnapshot,
+  unsealSnapshot,
   withNewKey,
 } from './snapshot.ts';
 import { decodeSnapshot, openSnapshotStream, type SnapshotStream } from './snapshot-stream.ts';
@@ -40,7 +40,7 @@ export async function moveToStream(
   const stream = openSnapshotStream(options.bus);
   const message = await stream.read();
   const existing =
-    message === undefined || flags.replace ? undefined : openSnapshot(decodeSnapshot(message), options);
+    message === undefined || flags.replace ? undefined : unsealSnapshot(decodeSnapshot(message), options);
   if (existing === undefined || (existing.isMovedOut && !flags.isNew)) await swapOrThrow(stream, snapshot);
   else if (!isDeepStrictEqual(existing.entries, snapshot.entries)) {
     throw createConflictError(
@@ -61,7 +61,7 @@ export async function moveToStream(
 export async function moveToFolder(options: ReplicaOptions, target: string): Promise<number> {
   if (existsSync(target)) throw createConflictError(`${target} already exists: choose a new folder`);
   const stream = openSnapshotStream(options.bus);
-  const snapshot = openSnapshot(decodeSnapshot(await stream.read()), options);
+  const snapshot = unsealSnapshot(decodeSnapshot(await stream.read()), options);
   const tempDir = await mkdtemp(`${target}.partial-`);
   for (const [name, text] of snapshot.entries) {
     const file = path.join(tempDir, name);
@@ -76,14 +76,14 @@ export async function moveToFolder(options: ReplicaOptions, target: string): Pro
 
 async function readFolderSnapshot(options: ReplicaOptions): Promise<StateSnapshot> {
   const { dir, root } = options;
-  const copy = await readStreamCopy(dir);
-  if (copy !== undefined) return openSnapshot(copy, options);
+  const copy = await readLocalStreamCopy(dir);
+  if (copy !== undefined) return unsealSnapshot(copy, options);
   // Detect a wrong root key before anything is encrypted with it.
   await openVersionFiles({
     ...options,
     state: createFolderState(dir),
-    dir: `keyring/${PILLARS_KEY}`,
-    name: PILLARS_KEY,
+    dir: `keyring/${PILLARS_KEY_NAME}`,
+    name: PILLARS_KEY_NAME,
   }).refresh();
   const entries: StateEntries = new Map();
   for (const dirent of await readdir(dir, { recursive: true, withFileTypes: true })) {

@@ -6,10 +6,10 @@ import {
   createNextSnapshot,
   isSameOrDescendant,
   listSnapshotKeys,
-  openSnapshot,
   type RootKeys,
   type StateSnapshot,
   sealSnapshot,
+  unsealSnapshot,
   zSealedSnapshot,
 } from './snapshot.ts';
 import { decodeSnapshot, openSnapshotStream, type StateBus } from './snapshot-stream.ts';
@@ -34,7 +34,7 @@ export type StateReplica = {
  * Reads a folder's local copy of the stream.
  * @throws ColonnadeError `misconfigured`
  */
-export function readStreamCopy(dir: string) {
+export function readLocalStreamCopy(dir: string) {
   return readStateFile(path.join(dir, STREAM_COPY_FILE), zSealedSnapshot, LIMITS.natsPayloadBytes);
 }
 
@@ -44,16 +44,16 @@ export function readStreamCopy(dir: string) {
 export async function openReplica(options: ReplicaOptions): Promise<StateReplica> {
   const stream = openSnapshotStream(options.bus);
   const file = path.join(options.dir, STREAM_COPY_FILE);
-  const copy = await readStreamCopy(options.dir);
-  let snapshot = openSnapshot(decodeSnapshot(await stream.read()), options);
+  const copy = await readLocalStreamCopy(options.dir);
+  let snapshot = unsealSnapshot(decodeSnapshot(await stream.read()), options);
   // The copy may still be encrypted with the previous root key.
-  if (copy !== undefined) snapshot = openSnapshot(copy, options, listSnapshotKeys(snapshot));
+  if (copy !== undefined) snapshot = unsealSnapshot(copy, options, listSnapshotKeys(snapshot));
   let accepted: BucketEntry | undefined;
   const refresh = async (): Promise<void> => {
     const message = await stream.read();
     if (message !== undefined && message === accepted) return;
     const sealed = decodeSnapshot(message);
-    const newest = openSnapshot(sealed, options, [snapshot.key]);
+    const newest = unsealSnapshot(sealed, options, [snapshot.key]);
     assertNoRollback(newest, snapshot, file);
     await replaceStateFile(file, zSealedSnapshot, sealed);
     snapshot = newest;

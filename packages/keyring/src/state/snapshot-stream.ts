@@ -3,7 +3,7 @@ import type { BucketEntry, Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
   encode,
-  KMS_BARRIER_SUBJECT,
+  KMS_READ_BARRIER_SUBJECT,
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
 } from '@colonnade/contracts';
@@ -38,7 +38,7 @@ export function openSnapshotStream(bus: StateBus): SnapshotStream {
   let newest: BucketEntry | undefined;
   return {
     async read() {
-      const barrierSeq = (await bus.appendEntry(KMS_BARRIER_SUBJECT, new Uint8Array())) ?? 0;
+      const barrierSeq = (await bus.appendEntry(KMS_READ_BARRIER_SUBJECT, new Uint8Array())) ?? 0;
       // The stream was recreated.
       if (barrierSeq <= seenSeq) {
         seenSeq = 0;

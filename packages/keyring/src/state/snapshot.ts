@@ -3,7 +3,7 @@ import { deflateSync, inflateSync } from 'node:zlib';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from '../envelope.ts';
-import { openKey, type RootKey, sealKey, zSealedKey } from '../versions.ts';
+import { type RootKey, sealKey, unsealKey, zSealedKey } from '../versions.ts';
 
 const FORMAT = 'colonnade-kms-state/1';
 const KEY_CONTEXT = 'state';
@@ -69,7 +69,7 @@ export function listSnapshotKeys({ key, formerKeys = [] }: StateSnapshot): KeyOb
 
 function generateSnapshotKey(root: RootKey): Pick<StateSnapshot, 'key' | 'sealedKey'> {
   const key = createSecretKey(randomBytes(KEY_BYTES));
-  return { key, sealedKey: sealStateKey(root, key) };
+  return { key, sealedKey: sealSnapshotKey(root, key) };
 }
 
 /** Whether `later` is `earlier` or descends from it. Returns undefined if they are too far apart to tell. */
@@ -79,7 +79,7 @@ export function isSameOrDescendant(later: StateSnapshot, earlier: StateSnapshot)
   return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
 }
 
-export function sealStateKey(root: RootKey, key: KeyObject): StateSnapshot['sealedKey'] {
+export function sealSnapshotKey(root: RootKey, key: KeyObject): StateSnapshot['sealedKey'] {
   return sealKey(root, KEY_CONTEXT, key.export());
 }
 
@@ -100,7 +100,7 @@ export function sealSnapshot({ key, sealedKey, entries, ...rest }: StateSnapshot
  * @param knownKeys lets a process keep running after another process has changed the root key
  * @throws ColonnadeError `misconfigured` if the root key is wrong or the snapshot was modified
  */
-export function openSnapshot(
+export function unsealSnapshot(
   sealed: SealedSnapshot,
   { root, oldRoot }: RootKeys,
   knownKeys: readonly KeyObject[] = [],
@@ -111,7 +111,7 @@ export function openSnapshot(
     if (snapshot !== undefined) return snapshot;
   }
   const snapshot = decryptSnapshot(
-    createSecretKey(openKey(matchingRoot ?? root, KEY_CONTEXT, sealed.key)),
+    createSecretKey(unsealKey(matchingRoot ?? root, KEY_CONTEXT, sealed.key)),
     sealed,
   );
   if (snapshot !== undefined) return snapshot;

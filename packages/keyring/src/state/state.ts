@@ -6,7 +6,7 @@ import type { z } from 'zod';
  * folder or a stream. Every method can throw a ColonnadeError. `misconfigured` means that an entry is corrupt, and any
  * other code is worth retrying.
  */
-export type KmsState = {
+export type KmsStateStore = {
   /** Prepares a group of entries, such as `readers`. */
   open(group: string): void;
   /** Makes every change that any process has already completed visible to later reads. */
@@ -41,7 +41,7 @@ export type KmsState = {
 
 /** Reads an entry, creating it if needed. Processes that race to create it all get the same content. */
 export async function readOrCreateEntry<S extends z.ZodType>(
-  state: KmsState,
+  state: KmsStateStore,
   name: string,
   schema: S,
   buildContent: () => Promise<z.output<S>> | z.output<S>,
@@ -61,7 +61,7 @@ export async function readOrCreateEntry<S extends z.ZodType>(
 const REMOVAL_BATCH_SIZE = 200;
 
 export async function removeExpiredEntries<S extends z.ZodType>(
-  state: KmsState,
+  state: KmsStateStore,
   group: string,
   schema: S,
   hasExpired: (content: z.output<S>) => boolean,

@@ -8,10 +8,10 @@ import {
   type RootKeys,
   type StateEntries,
   type StateSnapshot,
-  sealStateKey,
+  sealSnapshotKey,
   withNewKey,
 } from './snapshot.ts';
-import type { KmsState } from './state.ts';
+import type { KmsStateStore } from './state.ts';
 
 /** `has` answers from a view that is at most this old, and `settle` waits a little longer. */
 const LEASE_MS = 500;
@@ -23,7 +23,7 @@ type Edit = (entries: StateEntries) => boolean;
  * Stores the state in the KMS_STATE stream. Opening it also advances any root key change that is in progress.
  * @throws ColonnadeError like `openReplica`
  */
-export async function openStreamState(options: ReplicaOptions): Promise<KmsState> {
+export async function openStreamState(options: ReplicaOptions): Promise<KmsStateStore> {
   const replica = await openReplica(options);
   await replica.update((newest) => advanceRootKeyChange(newest, options));
   const { submit, ageMs } = createEditBatcher(replica);
@@ -67,7 +67,7 @@ function advanceRootKeyChange(
   if (oldRoot === undefined || oldRoot.id === root.id)
     return newest.isKeyExposed ? withNewKey(root, newest) : undefined;
   if (newest.sealedKey.root !== oldRoot.id) return undefined;
-  return { sealedKey: sealStateKey(root, newest.key), isKeyExposed: true };
+  return { sealedKey: sealSnapshotKey(root, newest.key), isKeyExposed: true };
 }
 
 /**

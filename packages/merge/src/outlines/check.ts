@@ -1,13 +1,13 @@
 import {
   ColonnadeError,
   decodeTree,
+  type GeneratedValueRecipe,
   hasEncMarker,
   hasNestedEncMarker,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   type PillarContext,
-  type Recipe,
-  zRecipe,
+  zGeneratedValueRecipe,
 } from '@colonnade/contracts';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
 import { type Value, ValueError } from '@colonnade/value';
@@ -18,7 +18,7 @@ import {
   getRecipe,
   parseTextTemplate,
 } from '@colonnade/value/outline';
-import type { MinionFacts } from './resolver-state.ts';
+import type { MinionNameFacts } from './resolver-state.ts';
 
 /**
  * Checks that a client's outline is well formed.
@@ -35,10 +35,10 @@ export function assertValidOutline(outline: Value): void {
 }
 
 /** @throws ColonnadeError `value_invalid` */
-export function readRecipe(foundMarker: Pick<FoundMarker, 'path' | 'marker'>): Recipe {
+export function parseGenerateRecipe(foundMarker: Pick<FoundMarker, 'path' | 'marker'>): GeneratedValueRecipe {
   try {
-    const recipe = decodeTree(zRecipe, getRecipe(foundMarker.marker));
-    fillRecipeFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
+    const recipe = decodeTree(zGeneratedValueRecipe, getRecipe(foundMarker.marker));
+    fillCertificateRecipeNames(recipe, { minion: 'm', host: 'h', master: 'm' });
     return recipe;
   } catch (error) {
     throw error instanceof ColonnadeError
@@ -65,7 +65,10 @@ export function assertOutlineAllowed({ tgtType, name }: Pick<PillarContext, 'tgt
  * Substitutes the minion's facts into a certificate recipe's names.
  * @throws ColonnadeError `value_invalid`
  */
-export function fillRecipeFacts(recipe: Recipe, facts: MinionFacts | undefined): Recipe {
+export function fillCertificateRecipeNames(
+  recipe: GeneratedValueRecipe,
+  facts: MinionNameFacts | undefined,
+): GeneratedValueRecipe {
   if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
   const invalidNamesError = (reason: string) => new ColonnadeError('value_invalid', `names: ${reason}`);
   const fill = (name: string) =>
@@ -74,7 +77,7 @@ export function fillRecipeFacts(recipe: Recipe, facts: MinionFacts | undefined):
       if (facts === undefined) throw invalidNamesError('facts can be used only with "per: minion"');
       const [fact = '', ...extraKeys] = piece.keys;
       if (piece.name === 'colonnade' && extraKeys.length === 0 && Object.hasOwn(facts, fact))
-        return facts[fact as keyof MinionFacts];
+        return facts[fact as keyof MinionNameFacts];
       throw invalidNamesError('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
     });
   try {

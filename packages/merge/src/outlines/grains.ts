@@ -2,7 +2,7 @@ import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { isMapping, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { findField, setField, valueToOutline } from '@colonnade/value/outline';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 
 const NONE: readonly never[] = [];
 
@@ -23,7 +23,7 @@ export function listPillarGrainPaths({
 }
 
 /** Returns the paths of the grains that these pillars refer to. If there are none, the merge needs no inventory. */
-export function listGrainPaths(keys: readonly LayeredKey[]): (readonly string[])[] {
+export function listGrainPaths(keys: readonly LayeredPillarKey[]): (readonly string[])[] {
   return keys.flatMap(({ layers }) => layers.flatMap(listPillarGrainPaths));
 }
 

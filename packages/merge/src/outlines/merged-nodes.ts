@@ -3,19 +3,19 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
 import { isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
 import { mergeValues } from '../deep-merge.ts';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 import { applyRemovals } from './removals.ts';
-import type { LocatedNode, ResolverState } from './resolver-state.ts';
+import type { MergedOutlineNode, ResolverState } from './resolver-state.ts';
 
 /** The reserved pillar name that references use to access a minion's facts. */
 const FACTS_NAME = 'colonnade';
 
-export function getMergedNode(state: ResolverState, name: string): LocatedNode | undefined {
+export function getMergedNode(state: ResolverState, name: string): MergedOutlineNode | undefined {
   if (!state.merged.has(name)) state.merged.set(name, mergeName(state, name));
   return state.merged.get(name);
 }
 
-function mergeName(state: ResolverState, name: string): LocatedNode | undefined {
+function mergeName(state: ResolverState, name: string): MergedOutlineNode | undefined {
   if (name === FACTS_NAME) return { node: state.facts, isSecret: false, chain: 0 };
   const key = state.findKey(name);
   if (key === undefined) return undefined;
@@ -23,7 +23,7 @@ function mergeName(state: ResolverState, name: string): LocatedNode | undefined 
 }
 
 /** Without plaintext, whole secrets are skipped here, and the name later resolves to a stand-in. */
-function mergeLayers(state: ResolverState, { layers, strategy }: LayeredKey): Value {
+function mergeLayers(state: ResolverState, { layers, strategy }: LayeredPillarKey): Value {
   const values = layers.flatMap((layer) => {
     if (!layer.isSecret) return [toCachedOutline(layer.value)];
     const outline = readOutline(layer.value);
@@ -45,7 +45,7 @@ export function requirePlaintext(state: ResolverState, record: PillarRecord | un
 }
 
 /** Returns the markers in the layers that no whole secret can override. */
-export function findMarkersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
+export function findMarkersAboveSecretLayers(key: LayeredPillarKey | undefined): Set<ValueObject> {
   const layers = key?.layers ?? [];
   const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
   const markers = above.flatMap(({ value }) => listMarkers(readOutline(value)?.value ?? null));
@@ -56,7 +56,7 @@ function hasRemovals({ isSecret, value }: PillarRecord): boolean {
   return isSecret && readOutline(value)?.hasRemovals === true;
 }
 
-export function listCiphertexts(key: LayeredKey | undefined): Value[] {
+export function listCiphertexts(key: LayeredPillarKey | undefined): Value[] {
   return (key?.layers ?? []).filter(isWholeSecret).map(({ value }) => {
     const envelope = (value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined;
     return envelope?.ct_b64 ?? null;

@@ -1,14 +1,14 @@
 import { hasOutline, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 
 /** Whether any layer of a name has an outline. Names without one bypass the resolver. */
-export function hasOutlineLayer({ layers }: LayeredKey): boolean {
+export function hasOutlineLayer({ layers }: LayeredPillarKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && hasOutline(value));
 }
 
 /** A name is hidden if any of its contributing layers is hidden. */
-export function isHiddenKey({ layers }: LayeredKey): boolean {
+export function isHiddenKey({ layers }: LayeredPillarKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true);
 }
 
@@ -18,7 +18,7 @@ export function needsDecryption({ isSecret, value }: Pick<PillarRecord, 'isSecre
 }
 
 /** Drops the hidden names that no delivered name refers to, directly or indirectly. */
-export function selectNeededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
+export function dropUnreferencedHiddenKeys(keys: readonly LayeredPillarKey[]): readonly LayeredPillarKey[] {
   const unneeded = new Map(keys.filter(isHiddenKey).map((key) => [key.name, key]));
   if (unneeded.size === 0) return keys;
   const needed = keys.filter((key) => unneeded.get(key.name) !== key);

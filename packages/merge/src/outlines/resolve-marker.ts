@@ -1,10 +1,10 @@
-import { LIMITS, readOutline, STOP_PILLAR } from '@colonnade/contracts';
+import { EXPORT_STOP_PILLAR, LIMITS, readOutline } from '@colonnade/contracts';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
   findField,
-  findStep,
+  findMemberKeyOrIndex,
   formatReference,
   getGeneratedPillarName,
   getGeneratedState,
@@ -19,11 +19,17 @@ import {
   parseTextTemplate,
 } from '@colonnade/value/outline';
 import { getMergedNode, listCiphertexts, requirePlaintext } from './merged-nodes.ts';
-import { aggregate, RESOLVED_NULL, type ResolvedNode, replaceMarkers, toLiteral } from './resolved-node.ts';
-import type { LocatedNode, ResolverState } from './resolver-state.ts';
+import {
+  aggregateNodeStats,
+  RESOLVED_NULL,
+  type ResolvedNode,
+  replaceMarkers,
+  toLiteralNode,
+} from './resolved-node.ts';
+import type { MergedOutlineNode, ResolverState } from './resolver-state.ts';
 import { buildGeneratedPlaceholder, buildSecretStandIn, isSecretStandIn } from './stand-ins.ts';
 import { describeStop, isStopActive } from './stops.ts';
-import { CYCLE, TOO_LARGE, TOO_LONG, Unresolvable } from './unresolvable.ts';
+import { CHAIN_TOO_LONG_REASON, CYCLE_REASON, TOO_LARGE_REASON, Unresolvable } from './unresolvable.ts';
 
 /**
  * Limits the total size of the strings that are built before the final size is known. It allows the full
@@ -34,14 +40,14 @@ const MAX_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 export function resolveMarker(state: ResolverState, marker: ValueObject): ResolvedNode {
   const cached = state.resolved.get(marker);
   if (cached !== undefined) return cached;
-  if (state.inProgress.has(marker)) throw new Unresolvable(CYCLE);
+  if (state.inProgress.has(marker)) throw new Unresolvable(CYCLE_REASON);
   // The longest chain may end in a generated value and the secret field inside it.
-  if (state.inProgress.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
+  if (state.inProgress.size > LIMITS.referenceChain + 2) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
   state.inProgress.add(marker);
   try {
     const result = evaluateMarker(state, marker);
-    if (result.chain > LIMITS.referenceChain) throw new Unresolvable(TOO_LONG);
-    if (result.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+    if (result.chain > LIMITS.referenceChain) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
+    if (result.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
     state.resolved.set(marker, result);
     return result;
   } finally {
@@ -50,7 +56,7 @@ export function resolveMarker(state: ResolverState, marker: ValueObject): Resolv
 }
 
 function resolveNode(state: ResolverState, node: Value): ResolvedNode {
-  if (typeof node !== 'object' || node === null) return toLiteral(node);
+  if (typeof node !== 'object' || node === null) return toLiteralNode(node);
   let result = state.resolved.get(node);
   if (result === undefined) {
     result = replaceMarkers(node, state.resolveMarker);
@@ -62,13 +68,13 @@ function resolveNode(state: ResolverState, node: Value): ResolvedNode {
 function evaluateMarker(state: ResolverState, marker: ValueObject): ResolvedNode {
   const tag = getMarkerTag(marker);
   if (tag === '!sealed' || tag === '!secret')
-    return { ...toLiteral(openField(state, marker)), isSecret: true };
+    return { ...toLiteralNode(openField(state, marker)), isSecret: true };
   if (tag === '!generate') return resolveNode(state, getGeneratedNode(state, marker));
-  if (tag === '!remove') return toLiteral(buildSecretStandIn(marker));
+  if (tag === '!remove') return toLiteralNode(buildSecretStandIn(marker));
   const isText = tag === '!text' || tag === '!secret-text';
   const isPlain = tag === '!ref' || tag === '!text';
   const pieces = parsePieces(marker, isText).map((piece) => {
-    if (typeof piece === 'string') return toLiteral(piece);
+    if (typeof piece === 'string') return toLiteralNode(piece);
     const target = resolveTarget(state, locateTarget(state, piece, isPlain));
     if (target.isSecret && isPlain)
       throw new Unresolvable(
@@ -90,15 +96,15 @@ function evaluateMarker(state: ResolverState, marker: ValueObject): ResolvedNode
 }
 
 function joinText(state: ResolverState, pieces: readonly ResolvedNode[]): ResolvedNode {
-  const sum = aggregate(pieces);
-  if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+  const sum = aggregateNodeStats(pieces);
+  if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
   state.builtBytes += sum.added;
-  if (state.builtBytes > MAX_BUILT_BYTES) throw new Unresolvable(TOO_LARGE);
+  if (state.builtBytes > MAX_BUILT_BYTES) throw new Unresolvable(TOO_LARGE_REASON);
   const values = pieces.map(({ value }) => value);
   const value = values.some(isSecretStandIn)
     ? buildSecretStandIn(values)
     : values.map(toInterpolatedText).join('');
-  return { ...toLiteral(value), ...sum };
+  return { ...toLiteralNode(value), ...sum };
 }
 
 function openField(state: ResolverState, marker: ValueObject): Value {
@@ -129,7 +135,7 @@ function getGeneratedNode(state: ResolverState, marker: ValueObject): Value {
 /** Returns a copy of a reference's resolved target. */
 function resolveTarget(
   state: ResolverState,
-  { node, isSecret, chain, isGrain = false }: LocatedNode,
+  { node, isSecret, chain, isGrain = false }: MergedOutlineNode,
 ): ResolvedNode {
   const target = resolveNode(state, node);
   return {
@@ -141,14 +147,14 @@ function resolveTarget(
 }
 
 /** @param isPlain if true, don't look inside a secret, so that errors can't reveal its keys */
-function locateTarget(state: ResolverState, reference: PillarReference, isPlain = false): LocatedNode {
+function locateTarget(state: ResolverState, reference: PillarReference, isPlain = false): MergedOutlineNode {
   const { name, keys } = reference;
   if (isGrainReference(reference))
     return { node: resolveGrain(state, reference), isSecret: false, chain: 0, isGrain: true };
   if (getDefinitionKind(name) !== undefined)
     throw new Unresolvable(`${describeReference(reference)} is a policy definition`);
   let located = getMergedNode(state, name);
-  if (located === undefined && name === STOP_PILLAR)
+  if (located === undefined && name === EXPORT_STOP_PILLAR)
     return { node: resolveStop(state, reference), isSecret: false, chain: 0 };
   if (located === undefined) throw createMissingError(reference);
   if (located.isSecret && state.plaintexts === undefined)
@@ -159,7 +165,7 @@ function locateTarget(state: ResolverState, reference: PillarReference, isPlain 
     if (isSecretStandIn(located.node)) return { ...located, node: buildSecretStandIn([located.node, key]) };
     if (Array.isArray(located.node))
       throw new Unresolvable(`${describeReference(reference)} points into a list`);
-    const step = findStep(located.node, key);
+    const step = findMemberKeyOrIndex(located.node, key);
     if (step === undefined) throw createMissingError(reference);
     located = { ...located, node: getMember(located.node, step) };
   }
@@ -167,7 +173,7 @@ function locateTarget(state: ResolverState, reference: PillarReference, isPlain 
 }
 
 /** Follows a marker to the node that it stands for. Every reference along the way must be valid itself. */
-function dereference(state: ResolverState, located: LocatedNode): LocatedNode {
+function dereference(state: ResolverState, located: MergedOutlineNode): MergedOutlineNode {
   const { node } = located;
   if (!isMarker(node)) return located;
   const tag = getMarkerTag(node);

@@ -1,15 +1,21 @@
 import { isSaltControlName, LIMITS } from '@colonnade/contracts';
 import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { listMarkers, outlineToValue, type PathStep } from '@colonnade/value/outline';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 import { serializeOutline } from './json.ts';
 import { measureOutline } from './measure.ts';
-import { findMarkersAboveSecrets, getMergedNode, listCiphertexts } from './merged-nodes.ts';
+import { findMarkersAboveSecretLayers, getMergedNode, listCiphertexts } from './merged-nodes.ts';
 import { resolveMarker } from './resolve-marker.ts';
 import { RESOLVED_NULL, replaceMarkers } from './resolved-node.ts';
 import type { ResolveOptions, ResolverState } from './resolver-state.ts';
 import { buildSecretStandIn } from './stand-ins.ts';
-import { CONTROLS_SALT, type MarkerProblem, TOO_DEEP, TOO_LARGE, Unresolvable } from './unresolvable.ts';
+import {
+  GRAIN_CONTROLS_SALT_REASON,
+  type MarkerProblem,
+  TOO_DEEP_REASON,
+  TOO_LARGE_REASON,
+  Unresolvable,
+} from './unresolvable.ts';
 
 export type OutlineResolution = {
   /** Markers that could not be resolved are null. */
@@ -40,7 +46,7 @@ const NEEDS_RESOLVE = new Unresolvable('');
  * @param findKey looks up the layers of a name, including hidden names
  */
 export function createOutlineResolver(
-  findKey: (name: string) => LayeredKey | undefined,
+  findKey: (name: string) => LayeredPillarKey | undefined,
   options: ResolveOptions,
 ): OutlineResolver {
   const { facts, grains = null, plaintexts, maxProblems = 1 } = options;
@@ -71,15 +77,15 @@ export function createOutlineResolver(
 function resolveName(state: ResolverState, name: string): OutlineResolution {
   const { node = null, isSecret = false } = getMergedNode(state, name) ?? {};
   const isBlind = isSecret && state.plaintexts === undefined;
-  const effectiveMarkers = isBlind ? findMarkersAboveSecrets(state.findKey(name)) : undefined;
+  const effectiveMarkers = isBlind ? findMarkersAboveSecretLayers(state.findKey(name)) : undefined;
   let paths: Map<ValueObject, readonly PathStep[]> | undefined;
   const root = replaceMarkers(node, (marker) => {
     if (state.problems.length >= state.maxProblems) return RESOLVED_NULL;
     try {
       const result = resolveMarker(state, marker);
-      if (result.hasGrain && isSaltControlName(name)) throw new Unresolvable(CONTROLS_SALT);
+      if (result.hasGrain && isSaltControlName(name)) throw new Unresolvable(GRAIN_CONTROLS_SALT_REASON);
       state.addedBytes += result.added;
-      if (state.addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+      if (state.addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
       return result;
     } catch (error) {
       if (!(error instanceof Unresolvable)) throw error;
@@ -96,7 +102,7 @@ function resolveName(state: ResolverState, name: string): OutlineResolution {
       isMarked: false,
     };
   if (root.depth > LIMITS.valueDepth) {
-    state.problems.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
+    state.problems.push({ name, path: [], reason: TOO_DEEP_REASON, lacksGenerated: false });
     return { value: null, isSecret, isMarked: false };
   }
   const plain = root.isTagged ? outlineToValue(root.value) : root.value;

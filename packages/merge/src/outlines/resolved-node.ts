@@ -14,9 +14,9 @@ export type ResolvedNode = OutlineMeasure & {
   hasGrain: boolean;
 };
 
-export const RESOLVED_NULL = toLiteral(null);
+export const RESOLVED_NULL = toLiteralNode(null);
 
-export function toLiteral(value: Value): ResolvedNode {
+export function toLiteralNode(value: Value): ResolvedNode {
   const { bytes, depth, isTagged } = measureOutline(value);
   return {
     value,
@@ -36,7 +36,7 @@ export function replaceMarkers(
   node: Value,
   resolveMarker: (marker: ValueObject) => ResolvedNode,
 ): ResolvedNode {
-  if (typeof node !== 'object' || node === null || measureOutline(node).isLiteral) return toLiteral(node);
+  if (typeof node !== 'object' || node === null || measureOutline(node).isLiteral) return toLiteralNode(node);
   if (isMarker(node)) return resolveMarker(node);
   const keys = Array.isArray(node) ? [] : orderedKeys(node);
   const children = Array.isArray(node) ? node : keys.map((key) => getMember(node, key));
@@ -45,10 +45,10 @@ export function replaceMarkers(
   const value = Array.isArray(node)
     ? values
     : toOrderedObject(keys.map((key, i) => [key, values[i] as Value]));
-  return { ...measureContainer(keys, members), ...aggregate(members), value };
+  return { ...measureContainer(keys, members), ...aggregateNodeStats(members), value };
 }
 
-export function aggregate(
+export function aggregateNodeStats(
   nodes: readonly ResolvedNode[],
 ): Pick<ResolvedNode, 'added' | 'chain' | 'isSecret' | 'hasGrain'> {
   const sum = { added: 0, chain: 0, isSecret: false, hasGrain: false };

@@ -1,18 +1,18 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 import type { ResolvedNode } from './resolved-node.ts';
 import type { MarkerProblem } from './unresolvable.ts';
 
 /** The values of `colonnade:minion`, `colonnade:host` and `colonnade:master`. */
-export type MinionFacts = { minion: string; host: string; master: string };
+export type MinionNameFacts = { minion: string; host: string; master: string };
 
-export function buildMinionFacts(master: string, minion: string): MinionFacts {
+export function buildMinionNameFacts(master: string, minion: string): MinionNameFacts {
   return { minion, host: minion.split('.', 1)[0] ?? minion, master };
 }
 
 export type ResolveOptions = {
-  facts: MinionFacts;
+  facts: MinionNameFacts;
   /**
    * The result of `getInventoryGrains`, or `supposed` to assume that every grain exists and resolves to its own
    * placeholder text.
@@ -31,19 +31,19 @@ export type ResolveOptions = {
 };
 
 /** A node of a merged outline. If any layer of a name is a whole secret, all of its nodes are secret. */
-export type LocatedNode = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
+export type MergedOutlineNode = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
 
 /** The inputs, caches and running totals of one minion's resolver. */
 export type ResolverState = {
-  readonly findKey: (name: string) => LayeredKey | undefined;
+  readonly findKey: (name: string) => LayeredPillarKey | undefined;
   readonly options: ResolveOptions;
-  readonly facts: MinionFacts;
+  readonly facts: MinionNameFacts;
   readonly grains: ValueObject | 'supposed' | null;
   readonly plaintexts: ResolveOptions['plaintexts'];
   readonly maxProblems: number;
   readonly problems: MarkerProblem[];
   /** Keyed by pillar name. */
-  readonly merged: Map<string, LocatedNode | undefined>;
+  readonly merged: Map<string, MergedOutlineNode | undefined>;
   /** The record whose plaintext holds each `!sealed` marker's field. */
   readonly owners: Map<ValueObject, PillarRecord>;
   readonly resolved: Map<Value, ResolvedNode>;

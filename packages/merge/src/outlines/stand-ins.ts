@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { ENC_MARKER, GENERATED_PARTS } from '@colonnade/contracts';
+import { ENC_MARKER, RECIPE_OUTPUT_FIELDS } from '@colonnade/contracts';
 import { isMapping, stringifyOrdered, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { createMarker, getGeneratedState, getGeneratedValue, getRecipe } from '@colonnade/value/outline';
 
@@ -23,7 +23,7 @@ export const GENERATED_PLACEHOLDER = '(generated)';
 
 /** Returns an outline with the same shape as the value that a `!generate` marker will produce. */
 export function buildGeneratedPlaceholder(marker: ValueObject): Value {
-  const parts = GENERATED_PARTS[getRecipe(marker).type as keyof typeof GENERATED_PARTS];
+  const parts = RECIPE_OUTPUT_FIELDS[getRecipe(marker).type as keyof typeof RECIPE_OUTPUT_FIELDS];
   const secret = createMarker('!sealed', stringifyOrdered(getGeneratedState(marker) ?? null));
   const current =
     parts === undefined

@@ -1,6 +1,6 @@
 // A stop is a reference of the form `colonnade_stop:MESSAGE`. If a path follows the message, the stop applies only until
 // the minion has a value of its own there.
-import { isWholeSecret, readOutline, STOP_PILLAR } from '@colonnade/contracts';
+import { EXPORT_STOP_PILLAR, isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { escapeInvisible } from '@colonnade/value';
 import {
@@ -14,12 +14,12 @@ import {
   type PillarReference,
   valueToOutline,
 } from '@colonnade/value/outline';
-import type { LayeredKey } from '../layers.ts';
+import type { LayeredPillarKey } from '../layers.ts';
 
-export function listStops({ value }: PillarRecord): PillarReference[] {
+export function listStopReferences({ value }: PillarRecord): PillarReference[] {
   return listMarkers(readOutline(value)?.value ?? null)
     .flatMap(({ marker }) => listMarkerReferences(marker))
-    .filter(({ name }) => name === STOP_PILLAR);
+    .filter(({ name }) => name === EXPORT_STOP_PILLAR);
 }
 
 export function describeStop({ keys: [message = '', ...path] }: PillarReference): string {
@@ -28,7 +28,7 @@ export function describeStop({ keys: [message = '', ...path] }: PillarReference)
 
 export function isStopActive(
   stop: PillarReference,
-  findKey: (name: string) => LayeredKey | undefined,
+  findKey: (name: string) => LayeredPillarKey | undefined,
 ): boolean {
   const [, name, ...keys] = stop.keys;
   return name === undefined || !findKey(name)?.layers.some((layer) => hasMinionValue(layer, keys));

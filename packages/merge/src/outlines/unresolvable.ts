@@ -1,4 +1,4 @@
-import { ColonnadeError, isStopName, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, isExportStopPillarName, LIMITS } from '@colonnade/contracts';
 import { describeFieldPath, type PathStep } from '@colonnade/value/outline';
 
 /** Describes a marker that cannot be resolved. It contains paths, never values. */
@@ -13,7 +13,7 @@ export type MarkerProblem = {
 export function toResolveError({ name, path, reason }: MarkerProblem): ColonnadeError {
   return new ColonnadeError(
     'value_invalid',
-    isStopName(name) ? reason : `${describeFieldPath(path, name)}: ${reason}`,
+    isExportStopPillarName(name) ? reason : `${describeFieldPath(path, name)}: ${reason}`,
   );
 }
 
@@ -28,16 +28,16 @@ export class Unresolvable {
   }
 }
 
-export const TOO_LONG = `more than ${LIMITS.referenceChain} references are chained together`;
-export const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
-export const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
-export const CYCLE = 'its references form a cycle';
-export const CONTROLS_SALT =
+export const CHAIN_TOO_LONG_REASON = `more than ${LIMITS.referenceChain} references are chained together`;
+export const TOO_LARGE_REASON = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
+export const TOO_DEEP_REASON = `references nest it deeper than ${LIMITS.valueDepth} levels`;
+export const CYCLE_REASON = 'its references form a cycle';
+export const GRAIN_CONTROLS_SALT_REASON =
   'it contains a grain, and minions must not be able to choose values that control Salt';
 
 /**
  * Whether a problem is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
  */
 export function isCycleOrOverLimit({ reason }: Pick<MarkerProblem, 'reason'>): boolean {
-  return [CYCLE, TOO_LONG, TOO_LARGE, TOO_DEEP].includes(reason);
+  return [CYCLE_REASON, CHAIN_TOO_LONG_REASON, TOO_LARGE_REASON, TOO_DEEP_REASON].includes(reason);
 }

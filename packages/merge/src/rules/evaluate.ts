@@ -11,13 +11,13 @@ import { compareFact } from './compare.ts';
 import { matchesLikePattern } from './like.ts';
 
 /** A minion as seen by rules. `facts` is undefined if it has no inventory. */
-export type RuleCandidate = { master: string; id: string; facts: InventoryFacts | undefined };
+export type CandidateMinion = { master: string; id: string; facts: InventoryFacts | undefined };
 
 /**
  * Checks whether a minion matches a rule. A field missing from the inventory satisfies only `absent`, not even `ne`.
  * For a list, one matching item is enough, and `ne` requires that no item is equal.
  */
-export function matchesRule(rule: CollectionRule, candidate: RuleCandidate): boolean {
+export function matchesRule(rule: CollectionRule, candidate: CandidateMinion): boolean {
   return evaluateRule(rule, candidate) === true;
 }
 
@@ -31,7 +31,7 @@ export function limitRuleMemberships(
 }
 
 /** Evaluates a rule. Returns undefined if the result depends on an inventory that the minion has not sent. */
-function evaluateRule(rule: CollectionRule, candidate: RuleCandidate): boolean | undefined {
+function evaluateRule(rule: CollectionRule, candidate: CandidateMinion): boolean | undefined {
   if ('all' in rule) return evaluateGroup(rule.all, false, candidate);
   if ('any' in rule) return evaluateGroup(rule.any, true, candidate);
   if ('not' in rule) {
@@ -42,7 +42,7 @@ function evaluateRule(rule: CollectionRule, candidate: RuleCandidate): boolean |
   return isKnown ? matchesCondition(rule, getCandidateField(rule.field, candidate)) : undefined;
 }
 
-export function getCandidateField(field: string, { master, id, facts }: RuleCandidate): Value | undefined {
+export function getCandidateField(field: string, { master, id, facts }: CandidateMinion): Value | undefined {
   if (field === 'minion_id') return id;
   return field === 'master' ? master : facts && getInventoryFact(field, facts);
 }
@@ -53,7 +53,7 @@ export function getCandidateField(field: string, { master, id, facts }: RuleCand
 function evaluateGroup(
   rules: readonly CollectionRule[],
   decisive: boolean,
-  candidate: RuleCandidate,
+  candidate: CandidateMinion,
 ): boolean | undefined {
   let groupResult: boolean | undefined = !decisive;
   for (const rule of rules) {

@@ -6,10 +6,10 @@ import { isMapping, stringifyCanonical, type Value } from '@colonnade/value';
  */
 export function matchesLikePattern(fact: Value, pattern: string): boolean {
   const glob = pattern.toLowerCase();
-  return toLikeStrings(fact).some((text) => matchesGlob(glob, text));
+  return toGlobMatchableStrings(fact).some((text) => matchesGlob(glob, text));
 }
 
-export function toLikeStrings(fact: Value): string[] {
+export function toGlobMatchableStrings(fact: Value): string[] {
   const texts = Array.isArray(fact)
     ? fact.flatMap((item) => [toPythonString(item), ...listMappingKeys(item)])
     : isMapping(fact)

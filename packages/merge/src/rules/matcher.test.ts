@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { CollectionRule } from '@colonnade/contracts';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
-import { matchesRule, type RuleCandidate } from './evaluate.ts';
+import { type CandidateMinion, matchesRule } from './evaluate.ts';
 import { createRuleMatcher } from './matcher.ts';
 
 const createStringArbitrary = (...units: string[]) =>
@@ -38,7 +38,7 @@ const candidate = fc.record({
 test('the matcher finds exactly the rules that hold', () => {
   const rules = fc.sample(rule, 500).map((sample, i) => ({ id: `c${i}`, rule: sample as CollectionRule }));
   const match = createRuleMatcher(rules);
-  for (const minion of fc.sample(candidate, getCaseCount(4000)) as RuleCandidate[])
+  for (const minion of fc.sample(candidate, getCaseCount(4000)) as CandidateMinion[])
     assert.deepEqual(
       match(minion),
       rules.filter(({ rule }) => matchesRule(rule, minion)).map(({ id }) => id),

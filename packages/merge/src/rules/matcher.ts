@@ -1,7 +1,7 @@
 // Finds the rules that match a minion without evaluating them all, because large fleets also have many rules.
 import type { CollectionRule } from '@colonnade/contracts';
-import { getCandidateField, matchesRule, type RuleCandidate, toFactItems } from './evaluate.ts';
-import { toLikeStrings } from './like.ts';
+import { type CandidateMinion, getCandidateField, matchesRule, toFactItems } from './evaluate.ts';
+import { toGlobMatchableStrings } from './like.ts';
 
 /** A text that a field must begin with. `isLike` compares the way that the `like` operator does. */
 type RequiredPrefix = { field: string; isLike: boolean; prefix: string };
@@ -10,7 +10,7 @@ type PrefixIndex = Omit<RequiredPrefix, 'prefix'> & { lengths: Set<number>; byPr
 /** Returns a function that lists the IDs of the rules that hold for a minion, in the order of `rules`. */
 export function createRuleMatcher(
   rules: readonly { id: string; rule: CollectionRule }[],
-): (candidate: RuleCandidate) => string[] {
+): (candidate: CandidateMinion) => string[] {
   const indexes = new Map<string, PrefixIndex>();
   const unindexed: number[] = [];
   for (const [position, { rule }] of rules.entries()) {
@@ -58,8 +58,10 @@ function findRequiredPrefixes(rule: CollectionRule): RequiredPrefix[] | undefine
   return values.map((prefix) => ({ field, isLike: false, prefix }));
 }
 
-function getIndexedStrings({ field, isLike }: PrefixIndex, candidate: RuleCandidate): string[] {
+function getIndexedStrings({ field, isLike }: PrefixIndex, candidate: CandidateMinion): string[] {
   const value = getCandidateField(field, candidate);
   if (value === undefined) return [];
-  return isLike ? toLikeStrings(value) : toFactItems(value).filter((item) => typeof item === 'string');
+  return isLike
+    ? toGlobMatchableStrings(value)
+    : toFactItems(value).filter((item) => typeof item === 'string');
 }

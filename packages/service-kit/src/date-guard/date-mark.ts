@@ -1,10 +1,14 @@
 import { CLOCK_JUMP_LIMITS, type DateJump } from '@colonnade/contracts';
 
 /** The last date that a service saw, and the jump that it is still waiting out. */
-export type DateMark = { seenMs: number; jump?: DateJump | undefined };
+export type LastSeenDate = { seenMs: number; jump?: DateJump | undefined };
 
 /** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
-export function advanceDateMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
+export function advanceLastSeenDate(
+  { seenMs, jump }: LastSeenDate,
+  nowMs: number,
+  elapsedMs: number,
+): LastSeenDate {
   const jumpMs = nowMs - seenMs - elapsedMs;
   if (Math.abs(jumpMs) > CLOCK_JUMP_LIMITS.jumpMs)
     return { seenMs: nowMs, jump: addJump(jump, jumpMs, false) };
@@ -13,7 +17,7 @@ export function advanceDateMark({ seenMs, jump }: DateMark, nowMs: number, elaps
 }
 
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
-export function resumeDateMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
+export function resumeLastSeenDate({ seenMs, jump }: LastSeenDate, nowMs: number): LastSeenDate {
   const jumpMs = nowMs - seenMs;
   if (jumpMs > CLOCK_JUMP_LIMITS.downtimeMs || jumpMs < -CLOCK_JUMP_LIMITS.jumpMs)
     return { seenMs: nowMs, jump: addJump(jump, jumpMs, true) };
@@ -25,13 +29,13 @@ function addJump(previous: DateJump | undefined, by_ms: number, at_start: boolea
 }
 
 /** The stored form is `SEEN`, or `SEEN BY NET WAIT start|running`, in milliseconds. */
-export function formatDateMark({ seenMs, jump }: DateMark): string {
+export function formatLastSeenDate({ seenMs, jump }: LastSeenDate): string {
   if (jump === undefined) return String(seenMs);
   return `${seenMs} ${jump.by_ms} ${jump.net_ms} ${jump.wait_ms} ${jump.at_start ? 'start' : 'running'}`;
 }
 
 /** @returns undefined if the text is not a mark */
-export function parseDateMark(text: string): DateMark | undefined {
+export function parseLastSeenDate(text: string): LastSeenDate | undefined {
   const [, seenMs, jumpMs, netMs, waitMs, phase] =
     /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
   if (seenMs === undefined) return undefined;

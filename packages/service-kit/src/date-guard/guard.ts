@@ -2,13 +2,13 @@ import { CLOCK_JUMP_LIMITS, ColonnadeError, type DateJump } from '@colonnade/con
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
 import {
-  advanceDateMark,
-  type DateMark,
-  formatDateMark,
-  parseDateMark,
-  resumeDateMark,
+  advanceLastSeenDate,
+  formatLastSeenDate,
+  type LastSeenDate,
+  parseLastSeenDate,
+  resumeLastSeenDate,
 } from './date-mark.ts';
-import type { DateStore } from './store.ts';
+import type { LastSeenDateStore } from './store.ts';
 
 /** Keeps a wrong date from deleting anything. */
 export type DateGuard = {
@@ -19,14 +19,14 @@ export type DateGuard = {
   trustedNowMs(): number | undefined;
 };
 
-export type DateWatch = DateGuard & {
+export type ExtendedDateGuard = DateGuard & {
   /** Returns the date without any recent jump ahead. It suits the rare work that can't wait, such as making room. */
   earliestNowMs(): number;
   /** Whether the date is behind the last trusted one. Correcting a recent jump ahead doesn't count. */
   isSetBack(): boolean;
 };
 
-export type RunningDateGuard = DateWatch & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
+export type RunningDateGuard = ExtendedDateGuard & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
 
 const CHECK_INTERVAL_MS = 5000;
 /** A restart forgets up to this much of the time that has been waited. */
@@ -34,22 +34,22 @@ const SAVE_INTERVAL_MS = 600_000;
 
 /** @throws ColonnadeError if the date is kept in a store that is unavailable */
 export async function startDateGuard(
-  storage: DateStore,
+  storage: LastSeenDateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
   const line = await storage.read().catch((err: unknown) => {
     if (err instanceof ColonnadeError) throw err;
     logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
   });
-  const updateMark = createDateTracker(parseDateMark(line ?? ''));
-  let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
+  const updateMark = createDateTracker(parseLastSeenDate(line ?? ''));
+  let saved: LastSeenDate = { seenMs: Number.NEGATIVE_INFINITY };
   const job = startJob({
     everyMs: CHECK_INTERVAL_MS,
     async run() {
       const mark = updateMark();
       const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
       if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_INTERVAL_MS) return;
-      await storage.write(formatDateMark(mark));
+      await storage.write(formatLastSeenDate(mark));
       saved = mark;
       if (hasChanged && mark.jump)
         logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
@@ -77,12 +77,12 @@ export async function startDateGuard(
 }
 
 /** Returns a function that reads both clocks and updates the mark. */
-function createDateTracker(previous: DateMark | undefined): () => DateMark {
-  let mark = resumeDateMark(previous ?? { seenMs: Date.now() }, Date.now());
+function createDateTracker(previous: LastSeenDate | undefined): () => LastSeenDate {
+  let mark = resumeLastSeenDate(previous ?? { seenMs: Date.now() }, Date.now());
   let checkedAtMs = Math.round(performance.now());
   return () => {
     const atMs = Math.round(performance.now());
-    mark = advanceDateMark(mark, Date.now(), atMs - checkedAtMs);
+    mark = advanceLastSeenDate(mark, Date.now(), atMs - checkedAtMs);
     checkedAtMs = atMs;
     return mark;
   };

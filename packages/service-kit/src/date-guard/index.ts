@@ -1,2 +1,2 @@
-export { type DateGuard, type DateWatch, type RunningDateGuard, startDateGuard } from './guard.ts';
-export { createFolderDateStore, type DateStore } from './store.ts';
+export { type DateGuard, type ExtendedDateGuard, type RunningDateGuard, startDateGuard } from './guard.ts';
+export { createFolderDateStore, type LastSeenDateStore } from './store.ts';

@@ -4,13 +4,13 @@ import { ignoreMissing } from '../ignore-missing.ts';
 import { replaceFile } from '../replace-file.ts';
 
 /** Keeps one short line across restarts. Several processes may share it. */
-export type DateStore = {
+export type LastSeenDateStore = {
   read(): Promise<string | undefined>;
   write(line: string): Promise<void>;
 };
 
 /** @param fallbackFile a file whose last change dates a folder that an earlier release wrote */
-export function createFolderDateStore(dir: string, fallbackFile?: string): DateStore {
+export function createFolderDateStore(dir: string, fallbackFile?: string): LastSeenDateStore {
   const file = path.join(dir, '.last-date');
   let isCreated = false;
   return {

@@ -2,11 +2,11 @@ import { setMaxListeners } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { PeerChannel } from '@colonnade/contracts';
-import { createHealth, type Health } from '../health.ts';
+import { createReadinessTracker, type ReadinessTracker } from '../health.ts';
 import { type NextRound, startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
 import { createFitnessEvaluator, type FitnessVerdict } from './evaluator.ts';
-import { joinPeers, PEER_POLL_INTERVAL_MS } from './peers.ts';
+import { PEER_POLL_INTERVAL_MS, startPeerTracker } from './peers.ts';
 
 export type FitnessOptions = {
   service: string;
@@ -21,13 +21,13 @@ export type FitnessOptions = {
   checks: Readonly<Record<string, () => unknown>>;
   /** Whether this process could take a sibling's work right now, provided that its checks pass. */
   canTakeOver?(): boolean;
-  fallbackRegistry?: FitnessRegistry;
-  health: Pick<Health, 'setFitness'>;
+  fallbackRegistry?: FallbackFitnessRegistry;
+  health: Pick<ReadinessTracker, 'setFitness'>;
   logger: Pick<Logger, 'info' | 'warn'>;
 };
 
 /** A second place to learn of a fit sibling, for a service that would keep taking work without NATS. */
-export type FitnessRegistry = { reportFit(): Promise<void>; hasFitSibling(): Promise<boolean> };
+export type FallbackFitnessRegistry = { reportFit(): Promise<void>; hasFitSibling(): Promise<boolean> };
 
 export type FitnessMonitor = AsyncDisposable & {
   /** While this is true, the process must take no new work. */
@@ -50,7 +50,7 @@ export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
   let isPassing = false;
   let change = createChangeController();
   const isHealthy = () => isPassing && verdict.problem === undefined;
-  const peers = joinPeers({
+  const peers = startPeerTracker({
     channel,
     service,
     role,
@@ -58,7 +58,7 @@ export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
     isFit: () => isHealthy() && canTakeOver(),
     onNewPeer: () => job.wake(),
   });
-  const localHealth = createHealth();
+  const localHealth = createReadinessTracker();
   for (const [name, check] of Object.entries(options.checks))
     localHealth.addCheck(name, async () => void (await check()));
 

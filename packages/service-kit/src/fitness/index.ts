@@ -1,7 +1,7 @@
 export {
+  type FallbackFitnessRegistry,
   type FitnessMonitor,
   type FitnessOptions,
-  type FitnessRegistry,
   startFitnessMonitor,
 } from './fitness.ts';
 export { checkWritable } from './writable.ts';

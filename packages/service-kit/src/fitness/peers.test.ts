@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import type { PeerChannel, PeerMessage } from '@colonnade/contracts';
-import { joinPeers } from './peers.ts';
+import { startPeerTracker } from './peers.ts';
 
 /** Joins as a merger on host `a`, asks once, and lets the test answer and move both clocks. */
 function join(t: TestContext) {
@@ -18,7 +18,7 @@ function join(t: TestContext) {
       return { [Symbol.dispose]() {} };
     },
   };
-  const peers = joinPeers({
+  const peers = startPeerTracker({
     channel,
     service: 'merger',
     role: '',

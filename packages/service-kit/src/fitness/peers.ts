@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { ALL_PEERS, type PeerChannel, type PeerMessage } from '@colonnade/contracts';
+import { ALL_PEERS_RECIPIENT, type PeerChannel, type PeerMessage } from '@colonnade/contracts';
 import { type ClockReading, checkClockSkew } from './clocks.ts';
 
-export type PeerOptions = {
+export type PeerTrackerOptions = {
   channel: PeerChannel;
   service: string;
   role: string;
@@ -13,7 +13,7 @@ export type PeerOptions = {
 };
 
 /** The processes of all services. A sibling is one that could do this process's work. */
-export type Peers = Disposable & {
+export type PeerTracker = Disposable & {
   /** Sends a question. The answers count as they arrive. */
   poll(): void;
   /** Whether there are news or enough time has passed to ask, even though nothing is wrong. */
@@ -31,7 +31,14 @@ const READING_MAX_AGE_MS = 2.5 * PEER_POLL_INTERVAL_MS;
 const EVIDENCE_MAX_AGE_MS = 4000;
 
 /** Answers other processes, and collects their answers. Earlier releases take no part, and so prove nothing. */
-export function joinPeers({ channel, service, role, host, isFit, onNewPeer }: PeerOptions): Peers {
+export function startPeerTracker({
+  channel,
+  service,
+  role,
+  host,
+  isFit,
+  onNewPeer,
+}: PeerTrackerOptions): PeerTracker {
   const id = randomUUID();
   const readings = new Map<string, ClockReading>();
   /** The latest question that each sibling has answered, and its answer. */
@@ -72,7 +79,7 @@ export function joinPeers({ channel, service, role, host, isFit, onNewPeer }: Pe
       // A wrong clock doesn't become right when one of the hosts that outvoted it goes away.
       if (findClockProblem() === undefined) pruneAnswers(readings, READING_MAX_AGE_MS);
       pruneAnswers(siblings, EVIDENCE_MAX_AGE_MS);
-      channel.send(ALL_PEERS, { id, host, role, asked_at_ms: nowMs });
+      channel.send(ALL_PEERS_RECIPIENT, { id, host, role, asked_at_ms: nowMs });
     },
     isDue: () => performance.now() >= dueAtMs,
     hasMetSibling: () => hasMetSibling,

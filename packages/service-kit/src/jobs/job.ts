@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Backoff, computeBackoffMs } from '../backoff.ts';
-import type { Flow } from '../flow.ts';
+import { type BackoffOptions, computeBackoffMs } from '../backoff.ts';
+import type { FlowHealthRecorder } from '../flow.ts';
 import { createRateLimiter } from '../rate-limiter.ts';
 import { holdLease, type JobLeaseOptions } from './lease.ts';
 
@@ -14,24 +14,24 @@ export type Job = {
   when?(): boolean | Promise<boolean>;
   /** Held during each round. While another process has it, the round is skipped. */
   lease?: JobLeaseOptions;
-  run(round: JobRound): NextRound | Promise<NextRound>;
+  run(round: JobRoundContext): NextRound | Promise<NextRound>;
   /** The pause after a failed round. Defaults to `everyMs`, or to one second if that isn't set. */
-  backoff?: Backoff;
+  backoff?: BackoffOptions;
   /** Logs a failed round. Calls are limited to a burst of five, then two per minute. */
-  logFailure?(error: unknown, failure: JobFailure): void;
+  logFailure?(error: unknown, failure: JobRetryInfo): void;
   /** Log only once for each run of consecutive failures. */
   logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
   countFailure?(error: unknown): void;
   /** Tells `colonnade health` whether the rounds keep failing. */
-  flow?: Flow | undefined;
+  flow?: FlowHealthRecorder | undefined;
   /** Runs once after the last round, to flush pending work or release resources. */
   finish?(): Promise<void>;
   /** In a job table, keep this job running until the others have stopped. */
   stopsLast?: boolean;
 };
 
-export type JobRound = {
+export type JobRoundContext = {
   /** Aborted when the job is stopped or loses its lease. */
   signal: AbortSignal;
   /**
@@ -45,7 +45,7 @@ export type JobRound = {
 // biome-ignore lint/suspicious/noConfusingVoidType: most rounds return nothing
 export type NextRound = 'more' | { pauseMs: number } | void;
 
-export type JobFailure = { consecutiveFailures: number; retryInMs: number };
+export type JobRetryInfo = { consecutiveFailures: number; retryInMs: number };
 
 /** Disposing of a job stops it. A job never keeps the process alive. */
 export type RunningJob = AsyncDisposable & {
@@ -158,7 +158,7 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
   return await job.run({ signal: AbortSignal.any([signal, lease.lost]), checkLease: lease.check });
 }
 
-function createFailureReporter(job: Job): (error: unknown, failure: JobFailure, tookMs?: number) => void {
+function createFailureReporter(job: Job): (error: unknown, failure: JobRetryInfo, tookMs?: number) => void {
   const logLimiter = createRateLimiter(FAILURE_LOG_RATE);
   let isStreakLogged = false;
   return (error, failure, tookMs) => {

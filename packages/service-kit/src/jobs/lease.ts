@@ -22,7 +22,7 @@ export type JobLeaseOptions<Grant = unknown> = {
 };
 
 /** A lease that its holder renews explicitly, so it puts no load on the store while idle. */
-export type Lease<Grant> = {
+export type ManuallyRenewedLease<Grant> = {
   /**
    * Takes or renews the lease.
    * @returns undefined while another process holds it
@@ -35,7 +35,9 @@ export type Lease<Grant> = {
   release(): Promise<void>;
 };
 
-export function createLease<Grant>(options: JobLeaseOptions<Grant>): Lease<Grant> {
+export function createManuallyRenewedLease<Grant>(
+  options: JobLeaseOptions<Grant>,
+): ManuallyRenewedLease<Grant> {
   const { store, name, ttlMs, holder = randomUUID() } = options;
   let expiresAtMs = 0;
   return {
@@ -59,7 +61,7 @@ export function createLease<Grant>(options: JobLeaseOptions<Grant>): Lease<Grant
  * A lease that renews itself. Disposing of it releases it, waiting for the store only until the lease would expire
  * anyway.
  */
-export type HeldLease = AsyncDisposable & {
+export type AutoRenewingLease = AsyncDisposable & {
   /** Aborted as soon as another process could hold the lease. */
   lost: AbortSignal;
   /**
@@ -74,8 +76,8 @@ export type HeldLease = AsyncDisposable & {
  * @returns undefined while another process holds it
  * @throws whatever the store throws
  */
-export async function holdLease(options: JobLeaseOptions): Promise<HeldLease | undefined> {
-  const lease = createLease(options);
+export async function holdLease(options: JobLeaseOptions): Promise<AutoRenewingLease | undefined> {
+  const lease = createManuallyRenewedLease(options);
   if ((await lease.acquire()) === undefined) return undefined;
   const lost = new AbortController();
   const disposed = new AbortController();

@@ -1,4 +1,4 @@
-import type { Flows } from '../flow.ts';
+import type { FlowHealthRegistry } from '../flow.ts';
 import { waitForAbort } from '../scheduling.ts';
 import { type Job, type RunningJob, startJob } from './job.ts';
 
@@ -15,7 +15,7 @@ export type RunningJobs<Table extends JobTable> = AsyncDisposable & {
  */
 export function startJobs<Table extends JobTable>(
   table: Table,
-  flows?: Pick<Flows, 'flow'>,
+  flows?: Pick<FlowHealthRegistry, 'flow'>,
 ): RunningJobs<Table> {
   const jobs = Object.entries(table).map(
     ([name, job]) => [name, startJob({ flow: flows?.flow('job', name), ...job })] as const,

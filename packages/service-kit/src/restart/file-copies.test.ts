@@ -3,12 +3,14 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync }
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { trackFileCopies } from './file-copies.ts';
+import { trackInMemoryFileCopies } from './file-copies.ts';
 
 function writeAndTrack(file: string, content: string) {
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, content, { mode: 0o600 });
-  const [trackedFile] = trackFileCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
+  const [trackedFile] = trackInMemoryFileCopies(() => [
+    { path: file, isPrivate: true, isIrreplaceable: true },
+  ])();
   assert.ok(trackedFile);
   assert.equal(trackedFile.findProblem(), undefined);
   return trackedFile;

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { replaceFile } from '../replace-file.ts';
-import { wasReadPrivately } from '../secret.ts';
+import { wasReadAsPrivateFile } from '../secret.ts';
 import type { NeededFile } from './needed-files.ts';
 
 export type NeededFileRule = {
@@ -33,7 +33,7 @@ type FileCopies = {
 };
 
 /** Keeps the last good content of small files in memory. A file stays needed even if `list` no longer returns it. */
-export function trackFileCopies(list: () => readonly NeededFileRule[]): FileCopies {
+export function trackInMemoryFileCopies(list: () => readonly NeededFileRule[]): FileCopies {
   const files = new Map<string, NeededFile>();
   const track = (rule: NeededFileRule) => {
     const file = files.get(rule.path) ?? trackFile(rule, () => void files.delete(rule.path));
@@ -91,7 +91,7 @@ function inspectFile(rule: NeededFileRule, previous: FileCopy | undefined): File
     if (!stat.isFile()) return 'is not a file';
     const version = `${stat.ino} ${stat.size} ${stat.mode} ${stat.ctimeMs}`;
     if (version === previous?.version) return previous;
-    if ((rule.isPrivate || wasReadPrivately(rule.path)) && (stat.mode & 0o077) !== 0)
+    if ((rule.isPrivate || wasReadAsPrivateFile(rule.path)) && (stat.mode & 0o077) !== 0)
       return 'is open to other users, and needs "chmod 600"';
     const content = readFileSync(rule.path);
     if (content.length === 0) return 'is empty';

@@ -1,2 +1,2 @@
-export { checkJson, type NeededFileRule, trackFileCopies } from './file-copies.ts';
+export { checkJson, type NeededFileRule, trackInMemoryFileCopies } from './file-copies.ts';
 export { listLostFiles, type NeededFile, registerNeededFiles } from './needed-files.ts';

@@ -28,11 +28,14 @@ export function describeAffectedMinions(affected: AffectedMinions): string {
 function describeExisting(affected: AffectedMinions): string {
   const { count, minions } = affected;
   const names = minions.slice(0, MAX_NAMED_MINIONS).map(escapeName).join(', ');
-  return describeCoverage(affected) ?? (count > MAX_NAMED_MINIONS ? `${count} minions: ${names}, …` : names);
+  return (
+    describeMinionsByCollection(affected) ??
+    (count > MAX_NAMED_MINIONS ? `${count} minions: ${names}, …` : names)
+  );
 }
 
 /** Returns undefined if the minions are better described by their names. */
-export function describeCoverage({
+export function describeMinionsByCollection({
   count,
   all,
   collections = [],

@@ -1,14 +1,18 @@
 // Turns changes into text for people. The terminal, Markdown and the console only style it. Also runs in the browser.
 
-export { describeAffectedMinions, describeCoverage, MAX_NAMED_MINIONS } from './affected-minions.ts';
+export {
+  describeAffectedMinions,
+  describeMinionsByCollection,
+  MAX_NAMED_MINIONS,
+} from './affected-minions.ts';
 export { type DiffLine, formatDiffLine } from './diff-lines.ts';
 export { escapeName } from './escape.ts';
-export { withProtectedMinions } from './protections.ts';
-export { getVersionVerb, isRotation } from './verbs.ts';
+export { restateAsCoverageChange } from './protections.ts';
+export { getVersionVerb, isGeneratedValueRotation } from './verbs.ts';
 export {
-  buildChangeView,
-  type ChangeSides,
-  type ChangeView,
-  effectSideToOutline,
+  type BeforeAfterOutlines,
+  buildValueChangeDisplay,
+  effectValueToOutline,
   formatInlineChange,
+  type ValueChangeDisplay,
 } from './view.ts';

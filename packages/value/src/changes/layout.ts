@@ -8,7 +8,7 @@ export function isMultiline(value: Value | undefined): value is string {
   return typeof value === 'string' && value.slice(0, -1).includes('\n');
 }
 
-export function hasFields(value: Value | undefined): value is ValueObject {
+export function isNonMarkerMapping(value: Value | undefined): value is ValueObject {
   return isMapping(value) && !isMarker(value);
 }
 
@@ -50,5 +50,5 @@ export function formatOutlineLines(outline: Value): string[] {
 }
 
 function hasMembers(value: Value): value is Value[] | ValueObject {
-  return (Array.isArray(value) || hasFields(value)) && Object.keys(value).length > 0;
+  return (Array.isArray(value) || isNonMarkerMapping(value)) && Object.keys(value).length > 0;
 }

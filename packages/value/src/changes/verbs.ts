@@ -1,4 +1,4 @@
-import { valuesIdentical } from '../key-order.ts';
+import { valuesEqualWithKeyOrder } from '../key-order.ts';
 import { stripGeneratedState } from '../outline/generated.ts';
 import type { Value } from '../value.ts';
 
@@ -12,14 +12,14 @@ const VERBS: Readonly<Record<string, string>> = { create: 'created', delete: 'de
 export function getVersionVerb(version: Version, previous: Version | undefined): string {
   const { op, pillarenv, outline } = version;
   if (op === 'move') return previous?.pillarenv === pillarenv ? 'renamed' : 'moved';
-  return VERBS[op] ?? (isRotation(previous?.outline, outline) ? 'rotated' : 'changed');
+  return VERBS[op] ?? (isGeneratedValueRotation(previous?.outline, outline) ? 'rotated' : 'changed');
 }
 
 /** Whether two outlines differ only in their generated values. */
-export function isRotation(before: Value | undefined, after: Value | undefined): boolean {
+export function isGeneratedValueRotation(before: Value | undefined, after: Value | undefined): boolean {
   if (before === undefined || after === undefined) return false;
   return (
-    !valuesIdentical(before, after) &&
-    valuesIdentical(stripGeneratedState(before), stripGeneratedState(after))
+    !valuesEqualWithKeyOrder(before, after) &&
+    valuesEqualWithKeyOrder(stripGeneratedState(before), stripGeneratedState(after))
   );
 }

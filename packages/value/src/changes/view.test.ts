@@ -5,7 +5,7 @@ import { buildGenerateMarker, createMarker } from '../outline/index.ts';
 import { parseValue } from '../parse.ts';
 import type { Value } from '../value.ts';
 import {
-  buildChangeView,
+  buildValueChangeDisplay,
   describeAffectedMinions,
   formatDiffLine,
   formatInlineChange,
@@ -13,7 +13,7 @@ import {
 } from './index.ts';
 
 function renderChange(before: Value | undefined, after: Value | undefined): string[] {
-  const view = buildChangeView({ before, after });
+  const view = buildValueChangeDisplay({ before, after });
   return [formatInlineChange(view), ...(view.inline ? [] : view.lines.map(formatDiffLine))].filter(
     (line) => line !== '',
   );

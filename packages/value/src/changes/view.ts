@@ -1,5 +1,5 @@
 import { diffArrays } from 'diff';
-import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from '../key-order.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesEqualWithKeyOrder } from '../key-order.ts';
 import { listMarkers } from '../outline/fields.ts';
 import { getMarkerTag, isScalarTag, outlineToValue, valueToOutline } from '../outline/markers.ts';
 import type { Value, ValueObject } from '../value.ts';
@@ -9,16 +9,16 @@ import {
   formatKey,
   formatOneLine,
   formatOutlineLines,
-  hasFields,
   isMultiline,
+  isNonMarkerMapping,
   toEscapedLines,
 } from './layout.ts';
-import { isRotation } from './verbs.ts';
+import { isGeneratedValueRotation } from './verbs.ts';
 
 /** Two outlines. An addition has no `before`, and a removal has no `after`. */
-export type ChangeSides = { before?: Value | undefined; after?: Value | undefined };
+export type BeforeAfterOutlines = { before?: Value | undefined; after?: Value | undefined };
 
-export type ChangeView = {
+export type ValueChangeDisplay = {
   /** Both sides, if each is short enough to share a line with its path. */
   inline?: { before: string | undefined; after: string | undefined };
   /** A diff of the two sides. Empty if the note says everything. */
@@ -32,14 +32,18 @@ const MAX_LISTED_KEYS = 10;
 const MAX_MOVES = 200;
 
 /** Describes a change to one value. If the sides differ at all, the view shows how. */
-export function buildChangeView({ before, after }: ChangeSides): ChangeView {
+export function buildValueChangeDisplay({ before, after }: BeforeAfterOutlines): ValueChangeDisplay {
   if (before === undefined || after === undefined) return buildSidesView(before, after);
-  if (valuesIdentical(before, after)) return { lines: [] };
+  if (valuesEqualWithKeyOrder(before, after)) return { lines: [] };
   if (getMarkerTag(before) === '!sealed' && getMarkerTag(after) === '!sealed')
     return { lines: [], note: 'secret replaced' };
   if (formatOneLine(before) === formatOneLine(after))
-    return { lines: [], note: isRotation(before, after) ? 'generated value rotated' : 'secret replaced' };
-  const moved = hasFields(before) && hasFields(after) ? findMovedKeys(before, after) : undefined;
+    return {
+      lines: [],
+      note: isGeneratedValueRotation(before, after) ? 'generated value rotated' : 'secret replaced',
+    };
+  const moved =
+    isNonMarkerMapping(before) && isNonMarkerMapping(after) ? findMovedKeys(before, after) : undefined;
   if (moved === undefined)
     return {
       ...buildSidesView(before, after),
@@ -49,13 +53,13 @@ export function buildChangeView({ before, after }: ChangeSides): ChangeView {
     moved.keys.length > MAX_LISTED_KEYS ? ` and ${moved.keys.length - MAX_LISTED_KEYS} more` : '';
   const note = `keys reordered: ${moved.keys.slice(0, MAX_LISTED_KEYS).join(', ')}${suffix}`;
   return {
-    lines: valuesIdentical(moved.sorted, after) ? [] : buildSidesView(moved.sorted, after).lines,
+    lines: valuesEqualWithKeyOrder(moved.sorted, after) ? [] : buildSidesView(moved.sorted, after).lines,
     note,
   };
 }
 
 /** Formats what fits beside the path: `16 -> 32`, the note, or nothing. Without `inline`, show `lines` below it. */
-export function formatInlineChange({ inline, note }: ChangeView): string {
+export function formatInlineChange({ inline, note }: ValueChangeDisplay): string {
   const sides = [inline?.before, inline?.after].filter((side) => side !== undefined).join(' -> ');
   return note === undefined ? sides : `${sides} (${note})`.trimStart();
 }
@@ -64,14 +68,14 @@ export function formatInlineChange({ inline, note }: ChangeView): string {
  * Converts one side of an effect to an outline. It is a plain value, unless it has numeric keys, bytes or large
  * integers.
  */
-export function effectSideToOutline(side: Value | undefined): Value | undefined {
+export function effectValueToOutline(side: Value | undefined): Value | undefined {
   if (side === undefined) return undefined;
   const isOutline =
     outlineToValue(side) === undefined && listMarkers(side).every(({ tag }) => isScalarTag(tag));
   return isOutline ? side : valueToOutline(side);
 }
 
-function buildSidesView(before: Value | undefined, after: Value | undefined): ChangeView {
+function buildSidesView(before: Value | undefined, after: Value | undefined): ValueChangeDisplay {
   const sides = [before, after];
   const lines = diffLines(...formatSides(before, after));
   const [oldText, newText] = sides.map((side) => (side === undefined ? undefined : formatOneLine(side)));

@@ -3,10 +3,10 @@ import { fitsInt64, isMapping, type Value, type ValueObject } from '../value.ts'
 import { listMarkerReferences } from './fields.ts';
 import {
   decodeOutlineKey,
-  FIELD_ID,
+  FIELD_ID_PATTERN,
   getMarkerTag,
+  isMarkerTag,
   isScalarTag,
-  isTag,
   MARKER_TAGS,
   type MarkerTag,
   parseSaltInteger,
@@ -30,7 +30,7 @@ export function checkOutline(outline: Value, maxDepth: number): void {
   };
   const check = (value: Value): void => {
     if (typeof value !== 'object' || value === null) return;
-    const tag = Array.isArray(value) ? undefined : Object.keys(value).find(isTag);
+    const tag = Array.isArray(value) ? undefined : Object.keys(value).find(isMarkerTag);
     const problem =
       tag === undefined ? findContainerProblem(value) : findMarkerProblem(value as ValueObject, tag, path);
     if (problem !== undefined) throw new ValueError('syntax', `${describeFieldPath(path)}: ${problem}`);
@@ -62,7 +62,7 @@ function findMarkerProblem(
         ? findMarkerProblem(content as ValueObject, getMarkerTag(content) as MarkerTag, path)
         : '!secret takes one string, number or boolean; mark each field of a mapping or list';
     case '!sealed':
-      return typeof content === 'string' && FIELD_ID.test(content)
+      return typeof content === 'string' && FIELD_ID_PATTERN.test(content)
         ? undefined
         : '!sealed takes the id of a stored secret field; write a new secret with !secret';
     case '!generate':

@@ -13,7 +13,7 @@ import {
 } from './markers.ts';
 import {
   describeFieldPath,
-  findStep,
+  findMemberKeyOrIndex,
   type PathStep,
   type PillarReference,
   parseReference,
@@ -76,7 +76,7 @@ export function findField(
   const path: PathStep[] = [];
   let value = outline;
   for (const key of keys) {
-    const step = findStep(value, key);
+    const step = findMemberKeyOrIndex(value, key);
     if (step === undefined) return undefined;
     path.push(step);
     value = getMember(value, step);
@@ -84,7 +84,7 @@ export function findField(
   return { path, value };
 }
 
-/** Returns the member at a step that `findStep` returned. */
+/** Returns the member at a step that `findMemberKeyOrIndex` returned. */
 export function getMember(container: Value, step: PathStep): Value {
   return (container as Record<PathStep, Value>)[step] as Value;
 }
@@ -98,7 +98,7 @@ export function setField(outline: Value, keys: readonly string[], field: Value):
   const set = (container: Value, depth: number): Value => {
     const key = keys[depth];
     if (key === undefined) return field;
-    const step = findStep(container, key);
+    const step = findMemberKeyOrIndex(container, key);
     const member = step === undefined ? toOrderedObject([]) : getMember(container, step);
     if (Array.isArray(container) && typeof step === 'number')
       return container.with(step, set(member, depth + 1));

@@ -1,7 +1,7 @@
 import { orderedEntries, toOrderedObject } from '../key-order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
 import { type FoundMarker, listMarkers, mapMarkers } from './fields.ts';
-import { createMarker, FIELD_ID, getMarkerContent } from './markers.ts';
+import { createMarker, FIELD_ID_PATTERN, getMarkerContent } from './markers.ts';
 
 /**
  * A `!generate` marker contains a recipe. Once stored, it also has a `state`, which only Colonnade writes. `state.id`
@@ -10,11 +10,14 @@ import { createMarker, FIELD_ID, getMarkerContent } from './markers.ts';
  */
 
 /** Pillar names with this prefix are reserved for Colonnade. */
-export const GENERATED_PREFIX = 'generated/';
+export const GENERATED_PILLAR_PREFIX = 'generated/';
 
 /** Whether a pillar name belongs to a per-minion generated value. */
-export function isGeneratedName(name: string): boolean {
-  return name.startsWith(GENERATED_PREFIX) && FIELD_ID.test(name.slice(GENERATED_PREFIX.length));
+export function isGeneratedPillarName(name: string): boolean {
+  return (
+    name.startsWith(GENERATED_PILLAR_PREFIX) &&
+    FIELD_ID_PATTERN.test(name.slice(GENERATED_PILLAR_PREFIX.length))
+  );
 }
 
 /** The options of a `!generate`, without its state. */
@@ -48,7 +51,7 @@ export function stripGeneratedState(outline: Value): Value {
 export function getGeneratedPillarName(marker: ValueObject): string | undefined {
   const id = getGeneratedState(marker)?.id;
   return (getMarkerContent(marker) as ValueObject).per === 'minion' && typeof id === 'string'
-    ? `${GENERATED_PREFIX}${id}`
+    ? `${GENERATED_PILLAR_PREFIX}${id}`
     : undefined;
 }
 

@@ -14,12 +14,12 @@ export {
 } from './fields.ts';
 export {
   buildGenerateMarker,
-  GENERATED_PREFIX,
+  GENERATED_PILLAR_PREFIX,
   getGeneratedPillarName,
   getGeneratedState,
   getGeneratedValue,
   getRecipe,
-  isGeneratedName,
+  isGeneratedPillarName,
   listSealedFields,
   stripGeneratedState,
 } from './generated.ts';
@@ -27,7 +27,7 @@ export {
   createMarker,
   decodeOutlineKey,
   encodeOutlineKey,
-  FIELD_ID,
+  FIELD_ID_PATTERN,
   getMarkerContent,
   getMarkerTag,
   isMarker,
@@ -40,7 +40,7 @@ export {
 } from './markers.ts';
 export {
   describeFieldPath,
-  findStep,
+  findMemberKeyOrIndex,
   formatFieldPath,
   formatReference,
   isGrainReference,

@@ -24,7 +24,7 @@ export const MARKER_TAGS = [
 export type MarkerTag = (typeof MARKER_TAGS)[number];
 
 /** The ID format for secret fields and recipes. */
-export const FIELD_ID = /^[0-9a-f]{12}$/u;
+export const FIELD_ID_PATTERN = /^[0-9a-f]{12}$/u;
 
 const NUMBER_KEY_PREFIX = '!int ';
 const KNOWN_TAGS: ReadonlySet<string> = new Set(MARKER_TAGS);
@@ -38,7 +38,7 @@ export function getMarkerTag(value: Value | undefined): MarkerTag | undefined {
   return undefined;
 }
 
-export function isTag(key: string): key is MarkerTag {
+export function isMarkerTag(key: string): key is MarkerTag {
   return KNOWN_TAGS.has(key);
 }
 

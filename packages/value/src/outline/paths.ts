@@ -90,7 +90,7 @@ function escapePart(text: string): string {
  * Finds the member that a path key names. Because JSON has only string keys, a number falls back to the string key with
  * the same digits.
  */
-export function findStep(container: Value, key: string): PathStep | undefined {
+export function findMemberKeyOrIndex(container: Value, key: string): PathStep | undefined {
   const decodedKey = decodeOutlineKey(key);
   if (Array.isArray(container))
     return typeof decodedKey === 'bigint' && decodedKey >= 0n && decodedKey < container.length

@@ -1,22 +1,22 @@
-import { applyFilter, type EventFilter, parseAuditMessage } from '@colonnade/audit-log';
+import { applyLevelFilter, type EventLevelFilter, parseAuditMessage } from '@colonnade/audit-log';
 import {
-  type SendList,
+  type EventListSender,
   type SizeLimits,
   splitIntoBatches,
   truncateToLimit,
   type WebhookEvent,
 } from '@colonnade/audit-webhook';
-import { type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
+import { type Delivery, DONE_VERDICT, type MessageVerdict } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 
-export type DeliverOptions = {
+export type WebhookDeliveryOptions = {
   limits: SizeLimits;
-  filter?: EventFilter | undefined;
+  filter?: EventLevelFilter | undefined;
 };
 
-type Deps = { publishDeadLetter: PublishDeadLetter; sendList: SendList; telemetry: Telemetry };
+type Deps = { publishDeadLetter: PublishDeadLetter; sendList: EventListSender; telemetry: Telemetry };
 
 /** An event, with its message and its index in that message. */
 type MessageItem = WebhookEvent & { delivery: Delivery; index: number };
@@ -29,7 +29,7 @@ const NAME = 'webhook';
 const REDELIVER_NOW: MessageVerdict = { kind: 'later', delayMs: 1 };
 
 /** Creates a function that delivers one batch to the webhook and returns a verdict for each message. */
-export function createWebhookDeliverer(options: DeliverOptions, deps: Deps) {
+export function createWebhookDeliverer(options: WebhookDeliveryOptions, deps: Deps) {
   return async (
     batch: readonly Delivery[],
     stream: string,
@@ -71,7 +71,7 @@ function getProgress(progress: ReadonlyMap<Delivery, Progress>, delivery: Delive
 
 function toVerdict({ pendingCount, deadLetters }: Progress): MessageVerdict {
   if (pendingCount > 0) return REDELIVER_NOW;
-  if (deadLetters.length === 0) return DONE;
+  if (deadLetters.length === 0) return DONE_VERDICT;
   return {
     kind: 'poison',
     publishDeadLetter: async () => {
@@ -83,7 +83,7 @@ function toVerdict({ pendingCount, deadLetters }: Progress): MessageVerdict {
 /** Returns the events of a message that should be sent, and passes those that can never be sent to `addDeadLetter`. */
 function prepareItems(
   delivery: Delivery,
-  { limits, filter }: DeliverOptions,
+  { limits, filter }: WebhookDeliveryOptions,
   addDeadLetter: (
     delivery: Delivery,
     index: number,
@@ -99,7 +99,7 @@ function prepareItems(
       addDeadLetter(delivery, index, parsed.bytes, parsed.reason, parsed.detail);
       continue;
     }
-    const filtered = applyFilter(parsed, filter);
+    const filtered = applyLevelFilter(parsed, filter);
     if (filtered === undefined) {
       telemetry.countEvents(NAME, 'filtered', 1);
       continue;

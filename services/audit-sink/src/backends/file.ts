@@ -9,7 +9,7 @@ import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { type BatchWriterOptions, createBatchWriter } from '../file/batch-writer.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
-import { createPersister } from '../file/persister.ts';
+import { createLogOperationQueue } from '../file/persister.ts';
 import type { RetentionOptions } from '../file/prune.ts';
 import type { LogWriter } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -64,7 +64,7 @@ export function createFileBackend(
   const names = getLogFileNames(options.path);
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   let heldLock: LockMonitor | undefined;
-  const persister = createPersister(telemetry, () => {
+  const persister = createLogOperationQueue(telemetry, () => {
     if (heldLock?.isHeld() !== true) throw new ColonnadeError('unavailable', `${names.lock} was removed`);
   });
   const housekeeping = createHousekeeping({

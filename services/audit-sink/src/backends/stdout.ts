@@ -1,5 +1,5 @@
-import { applyFilter, type EventFilter, parseAuditMessage } from '@colonnade/audit-log';
-import { type Bus, type Delivery, DONE } from '@colonnade/bus';
+import { applyLevelFilter, type EventLevelFilter, parseAuditMessage } from '@colonnade/audit-log';
+import { type Bus, type Delivery, DONE_VERDICT } from '@colonnade/bus';
 import { auditFileConsumer } from '@colonnade/contracts';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { formatLogLine, type LogFormat } from '../file/line-format.ts';
@@ -14,7 +14,7 @@ const LINE_END = Buffer.from('\n');
  * appears twice if the process is killed between writing and acknowledging it.
  */
 export function createStdoutBackend(
-  options: { format: LogFormat; filter?: EventFilter | undefined },
+  options: { format: LogFormat; filter?: EventLevelFilter | undefined },
   deps: { bus: Bus; telemetry: Telemetry; write?: (bytes: Uint8Array) => Promise<void> },
 ): SinkBackend & { reopen(): Promise<void> } {
   const { bus, telemetry, write = writeStdout } = deps;
@@ -36,7 +36,7 @@ export function createStdoutBackend(
             await publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
             continue;
           }
-          const filtered = applyFilter(parsed, options.filter);
+          const filtered = applyLevelFilter(parsed, options.filter);
           if (filtered === undefined) telemetry.countEvents(NAME, 'filtered', 1);
           else
             lines.push(
@@ -47,7 +47,7 @@ export function createStdoutBackend(
       }
       await write(Buffer.concat(lines));
       telemetry.countEvents(NAME, 'taken', lines.length / 2);
-      return batch.map(() => DONE);
+      return batch.map(() => DONE_VERDICT);
     },
     async shutdown() {},
     check() {},

@@ -1,17 +1,23 @@
 import {
-  createListSender,
+  createEventListSender,
   createThrottle,
   type ReloadingWebhookClient,
   type SendOptions,
 } from '@colonnade/audit-webhook';
-import { type Bus, type ConsumerState, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
+import {
+  type Bus,
+  type ConsumerState,
+  type Delivery,
+  DONE_VERDICT,
+  type MessageVerdict,
+} from '@colonnade/bus';
 import { auditWebhookConsumer, LIMITS } from '@colonnade/contracts';
 import { createDeadLetterPublisher, createGapRecorder } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { SinkBackend } from './backend.ts';
-import { createWebhookDeliverer, type DeliverOptions } from './deliver-to-webhook.ts';
+import { createWebhookDeliverer, type WebhookDeliveryOptions } from './deliver-to-webhook.ts';
 
-export type WebhookBackendOptions = DeliverOptions & {
+export type WebhookBackendOptions = WebhookDeliveryOptions & {
   client: ReloadingWebhookClient;
   batchMaxWaitMs: number;
   throttleQps: number;
@@ -51,7 +57,7 @@ export function createWebhookBackend(
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   const recordGap = createGapRecorder(bus, NAME, telemetry);
   let skipController = new AbortController();
-  const sendList = createListSender(createSendOptions(options, telemetry, () => skipController.signal));
+  const sendList = createEventListSender(createSendOptions(options, telemetry, () => skipController.signal));
   const deliver = createWebhookDeliverer(options, { publishDeadLetter, sendList, telemetry });
   let stream: string | undefined;
   let skipSeq = 0;
@@ -99,14 +105,14 @@ export function createWebhookBackend(
     async process(batch, signal) {
       const skipped = await recordSkipped(batch);
       // Postpone the other messages, because sending them to a dead webhook would hold up the skipping.
-      if (isSkipping()) return batch.map((delivery) => (skipped.has(delivery) ? DONE : SKIP_LATER));
+      if (isSkipping()) return batch.map((delivery) => (skipped.has(delivery) ? DONE_VERDICT : SKIP_LATER));
       const rest = batch.filter((delivery) => !skipped.has(delivery));
       const stop = AbortSignal.any([signal, skipController.signal]);
       const results = await deliver(rest, stream ?? '', stop);
       const verdicts = new Map(
         rest.map((delivery, i): [Delivery, MessageVerdict] => [delivery, results[i] as MessageVerdict]),
       );
-      return batch.map((delivery) => verdicts.get(delivery) ?? DONE);
+      return batch.map((delivery) => verdicts.get(delivery) ?? DONE_VERDICT);
     },
     async shutdown() {
       options.client[Symbol.dispose]();

@@ -9,7 +9,7 @@ import type { AuditEvent } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from '../telemetry.ts';
 import { createBatchWriter } from './batch-writer.ts';
-import { createPersister } from './persister.ts';
+import { createLogOperationQueue } from './persister.ts';
 import { recoverLog } from './recover.ts';
 import { createLogWriter } from './writer.ts';
 
@@ -49,7 +49,7 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
     createLogger({ service: 'test', level: 'silent' }),
     createMetrics('test'),
   );
-  const persister = createPersister(telemetry, () => {});
+  const persister = createLogOperationQueue(telemetry, () => {});
   const stream = { created: 'made', firstSeq: 26, lastSeq: 40, messages: 15, bytes: 0, maxBytes: 1 };
   const bus = { readConsumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
   const writeBatch = createBatchWriter(

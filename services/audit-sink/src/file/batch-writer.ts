@@ -1,18 +1,24 @@
-import type { EventFilter, LogFileNames } from '@colonnade/audit-log';
-import { type Bus, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
+import type { EventLevelFilter, LogFileNames } from '@colonnade/audit-log';
+import { type Bus, type Delivery, DONE_VERDICT, type MessageVerdict } from '@colonnade/bus';
 import { auditFileConsumer, type ConsumerDefinition } from '@colonnade/contracts';
 import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { buildGapEntry } from './open-log.ts';
-import type { Persister } from './persister.ts';
-import { type BatchPlan, createSeenIds, findLostRange, planBatch, type SequenceHole } from './plan.ts';
+import type { LogOperationQueue } from './persister.ts';
+import {
+  type BatchPlan,
+  createDuplicateDetector,
+  findLostRange,
+  planBatch,
+  type SequenceHole,
+} from './plan.ts';
 import { createStoredTimesReader, findReusedSequence } from './sequence-reuse.ts';
 import type { LogWriter } from './writer.ts';
 
 export type BatchWriterOptions = {
   format: LogFormat;
-  filter?: EventFilter | undefined;
+  filter?: EventLevelFilter | undefined;
   /** The sequence number up to which an operator has accepted missing records. */
   acceptGapTo: number;
 };
@@ -22,7 +28,7 @@ type Deps = {
   consumer?: ConsumerDefinition;
   names: LogFileNames;
   publishDeadLetter: PublishDeadLetter;
-  persister: Persister;
+  persister: LogOperationQueue;
   telemetry: Telemetry;
 };
 
@@ -37,7 +43,7 @@ const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 /** Creates a function that writes one batch to the log and returns a verdict for each message. */
 export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
   const { bus, publishDeadLetter, persister, telemetry, consumer = auditFileConsumer } = deps;
-  const seen = createSeenIds();
+  const seen = createDuplicateDetector();
   let openHole: (SequenceHole & { sinceMs: number }) | undefined;
   return async (
     writer: LogWriter,
@@ -52,7 +58,7 @@ export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
     if (plan.hole === undefined) {
       openHole = undefined;
       persister.setBlockingHole(undefined);
-      return batch.map(() => DONE);
+      return batch.map(() => DONE_VERDICT);
     }
     const { from } = plan.hole;
     if (openHole?.from !== from) openHole = { ...plan.hole, sinceMs: performance.now() };
@@ -66,7 +72,7 @@ export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
       else await acceptGap(writer, lostRange, options, deps, signal);
     }
     const retryLater: MessageVerdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
-    return batch.map(({ seq }) => (seq >= from ? retryLater : DONE));
+    return batch.map(({ seq }) => (seq >= from ? retryLater : DONE_VERDICT));
   };
 }
 

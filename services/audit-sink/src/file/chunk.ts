@@ -1,7 +1,7 @@
 import {
   appendStretch,
   type ChainPoint,
-  computeNextHead,
+  computeNextChainHead,
   formatRecord,
   type JournalRecord,
   type RoutineStretch,
@@ -53,7 +53,7 @@ export function buildChunk(
       buffers.push(line, LINE_END);
       offset += line.length + 1;
       const recordKind = i < lines.length - 1 ? 'p' : kind;
-      const next = computeNextHead(head, { kind: recordKind, seq, storedAtNs }, line);
+      const next = computeNextChainHead(head, { kind: recordKind, seq, storedAtNs }, line);
       add({ kind: recordKind, seq, storedAtNs, end: offset, head: next }, routineAt?.[i]);
     }
     if (lines.length === 0) add({ kind: 's', seq, storedAtNs, end: offset, head }, '');

@@ -7,13 +7,13 @@ import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
 import { buildRemovalEntry } from './open-log.ts';
-import type { Persister } from './persister.ts';
+import type { LogOperationQueue } from './persister.ts';
 import {
-  cacheLatestTimes,
+  cacheLatestTimesPerFile,
   pruneRotated,
   type RemovedRange,
   type RetentionOptions,
-  removeDrafts,
+  removePartialCompressedFiles,
 } from './prune.ts';
 import type { LogWriter } from './writer.ts';
 
@@ -47,7 +47,7 @@ export function createHousekeeping(options: {
   format: LogFormat;
   telemetry: Telemetry;
   /** Serializes operations on the log. */
-  runExclusive: Persister['runExclusive'];
+  runExclusive: LogOperationQueue['runExclusive'];
   /** Whether this process may change the files now. */
   isLocked(): boolean;
   /** Wakes the job that calls `prune`. */
@@ -97,11 +97,11 @@ export function createHousekeeping(options: {
       if (writer === undefined || !options.isLocked()) return;
       if (needsDraftCleanup) {
         needsDraftCleanup = false;
-        await removeDrafts(names).catch(telemetry.pruneFailed);
+        await removePartialCompressedFiles(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
       telemetry.filesRemoved(await pruneRotated(names, retention, nowMs, signal, recordRemoval));
-      await cacheLatestTimes(names, signal);
+      await cacheLatestTimesPerFile(names, signal);
       return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },
   };

@@ -88,7 +88,7 @@ async function readRange(handle: FileHandle, position: number, length: number): 
  * @param size the current size of the log in bytes
  * @returns undefined if no stream records were lost
  */
-export async function readLostLines(
+export async function readLostRecordRange(
   journal: string,
   size: number,
 ): Promise<{ from: number; to: number; count: number } | undefined> {

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LogPart, listLogParts } from '@colonnade/audit-log';
+import { type LogSegment, listLogSegments } from '@colonnade/audit-log';
 import { ColonnadeError, type ServiceVitals } from '@colonnade/contracts';
 import { readJournalEnd } from './journal-end.ts';
 
@@ -36,9 +36,9 @@ export async function withMissingFiles(logPath: string, vitals: ServiceVitals): 
   }
 }
 
-async function listOrphans(logPath: string): Promise<LogPart[]> {
+async function listOrphans(logPath: string): Promise<LogSegment[]> {
   try {
-    return (await listLogParts(logPath)).filter(({ log, journal }) => !log && journal);
+    return (await listLogSegments(logPath)).filter(({ log, journal }) => !log && journal);
   } catch (error) {
     // The writer creates the folder, and reports its loss.
     if (error instanceof ColonnadeError && error.code === 'not_found') return [];

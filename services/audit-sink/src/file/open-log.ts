@@ -1,10 +1,10 @@
 import { formatMicroTime } from '@colonnade/audit';
-import { buildRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
+import { buildLogRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, type AuditGap, buildGapEvent, encodeText, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogEntry } from './chunk.ts';
-import { readLostLines } from './journal-end.ts';
+import { readLostRecordRange } from './journal-end.ts';
 import { formatLegacyLine, type LogFormat } from './line-format.ts';
 import type { RemovedRange } from './prune.ts';
 import { recoverLog } from './recover.ts';
@@ -47,7 +47,7 @@ export function buildRemovalEntry(
   const gap = { backend: 'file', reason: 'removed_by_rotation', from, to, count: to - from + 1 } as const;
   const event = {
     ...buildGapEvent(gap, position.stream, formatMicroTime()),
-    requestURI: buildRemovalUri(keptFrom),
+    requestURI: buildLogRemovalUri(keptFrom),
   };
   return toEntry(event, position, format);
 }
@@ -81,7 +81,7 @@ export async function openLog(
     ...options,
     onReplaced: telemetry.fileReplaced,
     buildLossEntries: async (journal, size) => {
-      const lost = await readLostLines(journal, size ?? 0);
+      const lost = await readLostRecordRange(journal, size ?? 0);
       if (lost === undefined) return [];
       const gap = { reason: size === undefined ? 'file_gone' : 'file_shrank', ...lost } as const;
       telemetry.gapWritten({ backend: 'file', ...gap });

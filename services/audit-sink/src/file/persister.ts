@@ -1,19 +1,19 @@
 import { pause } from '@colonnade/service-kit';
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { Telemetry } from '../telemetry.ts';
 import type { SequenceHole } from './plan.ts';
 
 const BACKEND_NAME = 'file';
-const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
+const BACKOFF: BackoffOptions = { firstMs: 50, maxMs: 2000 };
 
-export type Persister = ReturnType<typeof createPersister>;
+export type LogOperationQueue = ReturnType<typeof createLogOperationQueue>;
 
 /**
  * Serializes operations on the files. If the disk is full, it waits for space rather than handing the batch back to the
  * stream.
  * @param requireLock throws if another process may be writing. Called before every operation
  */
-export function createPersister(telemetry: Telemetry, requireLock: () => void) {
+export function createLogOperationQueue(telemetry: Telemetry, requireLock: () => void) {
   let queueTail: Promise<unknown> = Promise.resolve();
   let failure: string | undefined;
   let refusal: string | undefined;

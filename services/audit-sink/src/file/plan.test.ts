@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EventFilter } from '@colonnade/audit-log';
+import type { EventLevelFilter } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
-import { createSeenIds, findLostRange, findSequenceReset, planBatch } from './plan.ts';
+import { createDuplicateDetector, findLostRange, findSequenceReset, planBatch } from './plan.ts';
 
 const event = (id: string) =>
   JSON.stringify({
@@ -53,7 +53,7 @@ test('stops at a hole in the sequence', () => {
 });
 
 test('writes no line for a filtered or invalid event, but accounts for its sequence number', () => {
-  const filter: EventFilter = ({ auditID }) => (auditID === 'e11' ? 'None' : 'RequestResponse');
+  const filter: EventLevelFilter = ({ auditID }) => (auditID === 'e11' ? 'None' : 'RequestResponse');
   const plan = planBatch([buildDelivery(11), buildDelivery(12, 'x'), buildDelivery(13)], point, {
     ...json,
     filter,
@@ -95,7 +95,7 @@ test('writes a line for each event in a list, and sets invalid items aside indiv
 });
 
 test('writes no line for a message stored again under a new number, but accounts for that number', () => {
-  const seen = createSeenIds();
+  const seen = createDuplicateDetector();
   const deliveryWithId = (seq: number, msgId: string) => ({ ...buildDelivery(seq), msgId });
   const planKinds = (batch: Delivery[], from = 10) =>
     planBatch(batch, { seq: from }, { ...json, seen }).entries.map(({ kind, seq }) => `${kind}${seq}`);
@@ -111,7 +111,7 @@ test('writes no line for a message stored again under a new number, but accounts
 });
 
 test('remembers only a limited number of recent IDs', () => {
-  const seen = createSeenIds(2);
+  const seen = createDuplicateDetector(2);
   const isRepeated = (seq: number, msgId: string) => seen.isRepeated({ seq, msgId });
   assert.deepEqual([isRepeated(1, 'a'), isRepeated(2, 'b'), isRepeated(3, 'c')], [false, false, false]);
   assert.deepEqual([isRepeated(4, 'c'), isRepeated(5, 'b'), isRepeated(6, 'a')], [true, true, false]);

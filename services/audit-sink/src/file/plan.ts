@@ -1,7 +1,7 @@
 import {
-  applyFilter,
+  applyLevelFilter,
   type ChainPoint,
-  type EventFilter,
+  type EventLevelFilter,
   getEventTimestamp,
   isRoutineEvent,
   parseAuditMessage,
@@ -22,7 +22,7 @@ export type BatchPlan = {
   counts: { taken: number; again: number; filtered: number };
 };
 
-type PlanOptions = { format: LogFormat; filter?: EventFilter | undefined; seen?: SeenIds };
+type PlanOptions = { format: LogFormat; filter?: EventLevelFilter | undefined; seen?: SeenIds };
 
 /**
  * Plans a batch in stream order. It skips messages that are already in the file (under any sequence number), formats
@@ -69,7 +69,7 @@ function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Ba
       plan.poison.push({ delivery: { ...delivery, payload: bytes }, reason, detail, index });
       continue;
     }
-    const accepted = applyFilter(parsed, filter);
+    const accepted = applyLevelFilter(parsed, filter);
     if (accepted === undefined) {
       plan.counts.filtered += 1;
       continue;
@@ -120,7 +120,7 @@ const MAX_IDS = 100_000;
  * minutes, but a restart makes it forget the IDs of consumed messages, so a resent record would be written twice.
  * @param limit the maximum number of IDs to remember. At least the newest half are always kept
  */
-export function createSeenIds(limit = MAX_IDS): SeenIds {
+export function createDuplicateDetector(limit = MAX_IDS): SeenIds {
   // Drop the older half all at once, because evicting IDs one by one would cost as much as all the other work on a
   // record.
   let newer = new Map<string, number>();

@@ -93,7 +93,7 @@ async function readRemovedRange(expired: readonly RotatedLog[]): Promise<Removed
 }
 
 /** Adds the newly rotated or compressed files to the cache that lets a search skip them. */
-export async function cacheLatestTimes(names: LogFileNames, signal: AbortSignal): Promise<void> {
+export async function cacheLatestTimesPerFile(names: LogFileNames, signal: AbortSignal): Promise<void> {
   const content = await buildLatestTimesCache(names, signal);
   if (content === undefined) return;
   await replaceFile(names.times, content, { mode: FILE_MODE, draft: `${names.times}.new` });
@@ -102,7 +102,7 @@ export async function cacheLatestTimes(names: LogFileNames, signal: AbortSignal)
 }
 
 /** Removes compressed copies that a killed process left unfinished. */
-export async function removeDrafts(names: LogFileNames): Promise<void> {
+export async function removePartialCompressedFiles(names: LogFileNames): Promise<void> {
   for (const name of await readdir(names.dir)) {
     if (name.endsWith(DRAFT_SUFFIX)) await rm(path.join(names.dir, name), { force: true });
   }

@@ -14,7 +14,7 @@ import { FILE_MODE, openForWriting, statInode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 
 /** The open log and journal, truncated to the last complete record. */
-export type OpenFiles = {
+export type OpenLogAndJournal = {
   log: FileHandle;
   journal: FileHandle;
   inode: string;
@@ -40,7 +40,7 @@ export async function recoverLog(
   logPath: string,
   names: LogFileNames,
   initialPoint: Omit<ChainPoint, 'head'>,
-): Promise<{ files: OpenFiles; recoveryState: RecoveryState }> {
+): Promise<{ files: OpenLogAndJournal; recoveryState: RecoveryState }> {
   await finishRotation(logPath, names);
   const journal = await readJournalEnd(names.journal);
   if (journal === undefined) {
@@ -106,7 +106,7 @@ async function resumeLog(
   journal: JournalEnd,
   end: number,
   inode: string,
-): Promise<OpenFiles> {
+): Promise<OpenLogAndJournal> {
   const log = await openForWriting(logPath);
   const handle = await openForWriting(names.journal);
   await log.truncate(end);
@@ -127,7 +127,7 @@ export async function startNewLog(
   names: LogFileNames,
   point: ChainPoint,
   previous: string,
-): Promise<OpenFiles> {
+): Promise<OpenLogAndJournal> {
   if (((await statInode(logPath))?.size ?? 0) > 0) await rename(logPath, buildForeignName(logPath));
   const log = await openForWriting(logPath);
   try {

@@ -2,15 +2,15 @@ import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import {
   type ChainPoint,
+  cacheStretches,
   getNextRotationStamp,
   type LogFileNames,
-  recordStretches,
   type StretchCache,
 } from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, countEntriesThatFit, type LogChunk, type LogEntry } from './chunk.ts';
 import { inheritFileMode, statInode, writeAt } from './disk.ts';
-import { archiveJournal, type OpenFiles, startNewLog } from './recover.ts';
+import { archiveJournal, type OpenLogAndJournal, startNewLog } from './recover.ts';
 
 export type LogWriterOptions = {
   path: string;
@@ -49,7 +49,7 @@ export type LogWriter = {
 };
 
 type State = {
-  files: OpenFiles;
+  files: OpenLogAndJournal;
   /** Set if a write failed halfway, so that anything past `end` must be discarded. */
   torn: boolean;
   /** Gap records about the file itself, which are written before anything else. */
@@ -58,7 +58,7 @@ type State = {
   openNextFile?: (() => Promise<void>) | undefined;
 };
 
-export function createLogWriter(openFiles: OpenFiles, options: LogWriterOptions): LogWriter {
+export function createLogWriter(openFiles: OpenLogAndJournal, options: LogWriterOptions): LogWriter {
   const state: State = { files: openFiles, torn: false, pendingGaps: [] };
   const append = async (entries: LogEntry[]) => {
     while (entries.length + state.pendingGaps.length > 0) {
@@ -126,7 +126,7 @@ async function rotate(state: State, options: LogWriterOptions, point: ChainPoint
 async function startNextFile(
   state: State,
   options: LogWriterOptions,
-  { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
+  { point, previous }: Pick<OpenLogAndJournal, 'point' | 'previous'>,
   onStarted: () => void | Promise<void>,
 ): Promise<void> {
   const previousStats = { log: await state.files.log.stat(), journal: await state.files.journal.stat() };
@@ -179,17 +179,17 @@ async function writeChunk(
   state.torn = false;
   // A new log may reuse the inode of a removed one.
   if (end === 0) stretchCache?.set(files.inode, []);
-  if (stretchCache !== undefined) recordStretches(stretchCache, files.inode, chunk.stretches);
+  if (stretchCache !== undefined) cacheStretches(stretchCache, files.inode, chunk.stretches);
   return true;
 }
 
 /** Removes whatever a failed write left behind. */
-async function truncatePartialWrite({ log, journal, end, journalEnd }: OpenFiles): Promise<void> {
+async function truncatePartialWrite({ log, journal, end, journalEnd }: OpenLogAndJournal): Promise<void> {
   await log.truncate(end);
   await journal.truncate(journalEnd);
 }
 
-async function closeFiles({ log, journal }: OpenFiles): Promise<void> {
+async function closeFiles({ log, journal }: OpenLogAndJournal): Promise<void> {
   await log.close().catch(() => {});
   await journal.close().catch(() => {});
 }

@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { parseAuditEvent, sliceEventListItems } from '@colonnade/audit-log';
 import { truncateEvent } from '@colonnade/audit-webhook';
-import { AUDIT_CLUSTER, ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
+import { CLUSTER_ANNOTATION, ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
 import { parseValue, toCanonicalBytes, type Value, ValueError, type ValueObject } from '@colonnade/value';
 import { isObject, maskCredentials } from './mask-credentials.ts';
-import type { SlimList } from './slim-list.ts';
+import type { SlimmedEventList } from './slim-list.ts';
 
 const INTEGER = /^-?(?:0|[1-9]\d*)$/u;
 const INT64_MIN = -(2n ** 63n);
@@ -16,7 +16,7 @@ type Reviver = (key: string, value: unknown, context: { source?: string }) => un
  * Parses JSON that may not fit our Value type. Integers stay exact, and a duplicate key keeps its last value.
  * @throws ColonnadeError `bad_request` if the text is not JSON
  */
-export function parseLoosely(text: string): unknown {
+export function parseJsonLoosely(text: string): unknown {
   const keepIntegers: Reviver = (_key, value, { source }) =>
     typeof value === 'number' && source !== undefined && INTEGER.test(source) ? BigInt(source) : value;
   try {
@@ -27,7 +27,7 @@ export function parseLoosely(text: string): unknown {
 }
 
 /**
- * Converts the result of `parseLoosely` to a Value. Lone surrogates become U+FFFD, out-of-range numbers become strings,
+ * Converts the result of `parseJsonLoosely` to a Value. Lone surrogates become U+FFFD, out-of-range numbers become strings,
  * and excessive nesting becomes a placeholder. The loss is acceptable because these request bodies are only recorded
  * for people to read.
  */
@@ -70,11 +70,11 @@ const NORMALIZABLE_CODES: ReadonlySet<string> = new Set([
  * so both are added to match the API server's own log.
  * @throws ColonnadeError `bad_request` if the body is not an EventList of this version
  */
-export function parseEventList({ text: body, slimmed }: SlimList, cluster: string): IngestedItem[] {
+export function parseEventList({ text: body, slimmed }: SlimmedEventList, cluster: string): IngestedItem[] {
   const text = body.toString('utf8');
   const list = parseOrNormalize(text, isUtf8(body));
   const items = requireListItems(list.value);
-  const extraAnnotations = { [AUDIT_CLUSTER]: cluster };
+  const extraAnnotations = { [CLUSTER_ANNOTATION]: cluster };
   if (!list.normalized)
     return items.map((item, index) => ingestItem(item as Value, extraAnnotations, slimmed.has(index)));
   // Normalize only the offending events, and keep the others exactly as they are.
@@ -96,7 +96,7 @@ function parseOrNormalize(text: string, utf8: boolean): { value: Value; normaliz
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     if (NORMALIZABLE_CODES.has(error.code))
-      return { value: normalizeValue(parseLoosely(text), MAX_DEPTH), normalized: true };
+      return { value: normalizeValue(parseJsonLoosely(text), MAX_DEPTH), normalized: true };
     throw new ColonnadeError('bad_request', `not valid JSON: ${error.code}`, { cause: error });
   }
 }

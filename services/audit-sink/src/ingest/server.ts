@@ -10,7 +10,7 @@ import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/con
 import { checkCaFile } from '@colonnade/service-kit/watch-files';
 import type { Telemetry } from '../telemetry.ts';
 import { parseEventList } from './parse-list.ts';
-import { createListSlimmer, type SlimList } from './slim-list.ts';
+import { createListSlimmer, type SlimmedEventList } from './slim-list.ts';
 import { storeItems } from './store.ts';
 
 type IngestCredentials = {
@@ -76,7 +76,7 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
  * event.
  * @throws ColonnadeError `misconfigured` if a file cannot be read
  */
-export async function startIngest(
+export async function startIngestServer(
   options: IngestOptions,
   deps: { bus: Bus; telemetry: Telemetry },
 ): Promise<IngestServer> {
@@ -178,7 +178,7 @@ function validateRequest(
 }
 
 /** @throws ColonnadeError `too_large` if the list exceeds `maxBytes` even without bodies */
-async function readBody(request: IncomingMessage, maxBytes: number): Promise<SlimList> {
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<SlimmedEventList> {
   const chunks: Buffer[] = [];
   let size = 0;
   let slimmer: ReturnType<typeof createListSlimmer> | undefined;

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
 /** An EventList without its largest bodies. */
-export type SlimList = {
+export type SlimmedEventList = {
   /** The list's JSON, with `null` in place of each dropped body. */
   text: Buffer;
   /** The indexes of the events that had a body dropped. */
@@ -11,7 +11,7 @@ export type SlimList = {
 type ListSlimmer = {
   /** @throws ColonnadeError `too_large`: the events do not fit even without their bodies */
   write(chunk: Buffer): void;
-  end(): SlimList;
+  end(): SlimmedEventList;
 };
 
 /** A run of bytes: either an event's body or the text between two bodies. */

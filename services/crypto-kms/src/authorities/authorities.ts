@@ -1,34 +1,34 @@
 import { X509Certificate } from 'node:crypto';
-import { type Authority, ColonnadeError } from '@colonnade/contracts';
+import { type CertificateAuthority, ColonnadeError } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
 import type { CaRoot } from '../generate/key-pairs.ts';
-import type { KeyThread } from '../generate/thread.ts';
+import type { KeyGenerationThread } from '../generate/thread.ts';
 import type { AuthorityStore, DecryptedAuthority } from './authority-store.ts';
 
 const ROOT_VALID_MS = 3650 * 86_400_000;
 
-export type CaSigner = { authority: Authority; root: CaRoot };
+export type CaSigner = { authority: CertificateAuthority; root: CaRoot };
 
-/** The certificate authorities. Every method can also throw errors from `KmsState`. */
-export type Authorities = {
-  list(): Promise<Authority[]>;
+/** The certificate authorities. Every method can also throw errors from `KmsStateStore`. */
+export type AuthorityManager = {
+  list(): Promise<CertificateAuthority[]>;
   /** @throws ColonnadeError `unprocessable` if there is no such CA */
   getSigner(name: string): Promise<CaSigner>;
   /** @throws ColonnadeError `already_exists` | `conflict` */
-  create(request: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
+  create(request: Pick<CertificateAuthority, 'name' | 'hosts' | 'names'>): Promise<CertificateAuthority>;
   /**
    * Advances a rotation from `step` to the next step.
    * @throws ColonnadeError `not_found` | `conflict`
    */
-  rotate(name: string, step: number): Promise<Authority>;
+  rotate(name: string, step: number): Promise<CertificateAuthority>;
 };
 
 /** @param store undefined if there is no root key */
-export function createAuthorities(
+export function createAuthorityManager(
   store: AuthorityStore | undefined,
   keyring: Pick<Keyring, 'refresh' | 'hasRootKeyChanged'> | undefined,
-  thread: KeyThread,
-): Authorities {
+  thread: KeyGenerationThread,
+): AuthorityManager {
   const find = async (name: string) => (await store?.read())?.find((authority) => authority.name === name);
   const generateRoot = (name: string) => thread.generate('root', { name, validMs: ROOT_VALID_MS });
   const add = async (authority: DecryptedAuthority): Promise<boolean> => {
@@ -85,7 +85,14 @@ export function createAuthorities(
   };
 }
 
-function toAuthorityView({ name, hosts, names, state, step, roots }: DecryptedAuthority): Authority {
+function toAuthorityView({
+  name,
+  hosts,
+  names,
+  state,
+  step,
+  roots,
+}: DecryptedAuthority): CertificateAuthority {
   const bundle = roots.map(({ cert }) => cert).join('');
   const expiresAtMs = new X509Certificate(bundle).validToDate.getTime();
   return { name, hosts, names, state, step, bundle, expires_at_ms: expiresAtMs };

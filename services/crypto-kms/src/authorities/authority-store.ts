@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { AUTHORITY_RULES, AUTHORITY_STATES, int, zAuthorityName } from '@colonnade/contracts';
-import { type KmsState, openKey, type RootKey, sealKey, zSealedKey } from '@colonnade/keyring';
+import { CA_ALLOWED_NAME_FIELDS, CA_ROTATION_STATES, int, zAuthorityName } from '@colonnade/contracts';
+import { type KmsStateStore, type RootKey, sealKey, unsealKey, zSealedKey } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { CaRoot } from '../generate/key-pairs.ts';
 
@@ -13,8 +13,8 @@ const GROUP = 'authorities';
 const zEntry = z.strictObject({
   format: z.literal('colonnade-authority/1'),
   name: zAuthorityName,
-  ...AUTHORITY_RULES,
-  state: z.enum(AUTHORITY_STATES),
+  ...CA_ALLOWED_NAME_FIELDS,
+  state: z.enum(CA_ROTATION_STATES),
   step: int({ min: 1 }),
   /** The first root is used for signing. */
   roots: z.array(z.strictObject({ cert: z.string(), key: zSealedKey })).min(1),
@@ -39,7 +39,7 @@ export type AuthorityStore = {
  * @throws ColonnadeError `misconfigured`
  */
 export async function openAuthorityStore(
-  state: KmsState,
+  state: KmsStateStore,
   root: RootKey,
   oldRoot: RootKey | undefined,
 ): Promise<AuthorityStore> {
@@ -52,7 +52,7 @@ export async function openAuthorityStore(
       const context = buildKeyContext(entry, cert);
       const secret =
         secrets.get(context) ??
-        new Uint8Array(openKey(key.root === oldRoot?.id ? oldRoot : root, context, key));
+        new Uint8Array(unsealKey(key.root === oldRoot?.id ? oldRoot : root, context, key));
       secrets.set(context, secret);
       return { cert, secret };
     }),
@@ -81,7 +81,7 @@ export async function openAuthorityStore(
   };
 }
 
-async function readLatest(state: KmsState): Promise<Entry[]> {
+async function readLatest(state: KmsStateStore): Promise<Entry[]> {
   await state.refresh();
   const files = state.list(GROUP).sort();
   const latest = new Map(files.map((file) => [file.slice(0, file.indexOf('.')), file]));
@@ -95,7 +95,7 @@ async function readLatest(state: KmsState): Promise<Entry[]> {
   return existing.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function removeEarlier(state: KmsState, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
+async function removeEarlier(state: KmsStateStore, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
   for (const file of state.list(GROUP)) {
     const entryPath = `${GROUP}/${file}`;
     if (file.startsWith(`${latest.name}.`) && entryPath < getEntryPath(latest)) await state.remove(entryPath);

@@ -1,27 +1,30 @@
 import { randomInt } from 'node:crypto';
 import {
   DEFAULT_CERTIFICATE_LIFETIME,
-  type OpenContext,
+  type DecryptContext,
+  type GeneratedValueRecipe,
   parseDurationMs,
-  type Recipe,
   resolveCertificateNames,
 } from '@colonnade/contracts';
-import type { Authorities, CaSigner } from '../authorities/authorities.ts';
-import type { KeyThread } from './thread.ts';
+import type { AuthorityManager, CaSigner } from '../authorities/authorities.ts';
+import type { KeyGenerationThread } from './thread.ts';
 
-/** A password, or the parts that GENERATED_PARTS lists. */
+/** A password, or the parts that RECIPE_OUTPUT_FIELDS lists. */
 export type GeneratedValue = string | Readonly<Record<string, string>>;
 
 /** @throws ColonnadeError `unprocessable` if the CA doesn't exist or doesn't allow one of the names */
-export type RecipeGenerator = (recipe: Recipe, context: OpenContext) => Promise<GeneratedValue>;
+export type RecipeValueGenerator = (
+  recipe: GeneratedValueRecipe,
+  context: DecryptContext,
+) => Promise<GeneratedValue>;
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /** Creates the value generator for one request. It reads each CA only once. */
-export function createRecipeGenerator(
-  thread: KeyThread,
-  authorities: Pick<Authorities, 'getSigner'>,
-): RecipeGenerator {
+export function createRecipeValueGenerator(
+  thread: KeyGenerationThread,
+  authorities: Pick<AuthorityManager, 'getSigner'>,
+): RecipeValueGenerator {
   const signers = new Map<string, Promise<CaSigner>>();
   return async (recipe, context) => {
     if (recipe.type === 'password')

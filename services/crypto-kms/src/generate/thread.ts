@@ -6,7 +6,7 @@ type Generators = typeof KEY_PAIR_GENERATORS;
 export type KeyWorkerRequest = { id: number; kind: keyof Generators; asked: unknown };
 export type KeyWorkerReply = { id: number; made?: unknown; error?: unknown };
 
-export type KeyThread = AsyncDisposable & {
+export type KeyGenerationThread = AsyncDisposable & {
   /** @throws ColonnadeError `internal` */
   generate<Kind extends keyof Generators>(
     kind: Kind,
@@ -18,7 +18,7 @@ export type KeyThread = AsyncDisposable & {
  * Manages the worker thread (worker.ts). The thread starts on first use, so most installations never load its
  * libraries.
  */
-export function createKeyThread(): KeyThread {
+export function createKeyGenerationThread(): KeyGenerationThread {
   const pendingReplies = new Map<number, (reply: KeyWorkerReply) => void>();
   let worker: Worker | undefined;
   let lastId = 0;

@@ -1,6 +1,6 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { ColonnadeError, formatQuantity, PILLARS_KEY } from '@colonnade/contracts';
-import type { KmsState } from '@colonnade/keyring';
+import { ColonnadeError, formatQuantity, PILLARS_KEY_NAME } from '@colonnade/contracts';
+import type { KmsStateStore } from '@colonnade/keyring';
 import {
   createFixedKeys,
   decodeBase64,
@@ -29,10 +29,10 @@ export type ConfiguredRootKeys = {
  * neither, every item fails with `key_not_configured`.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openKeys(
+export async function openPillarEncryptionKeys(
   config: KmsConfig,
   { root, oldRoot }: ConfiguredRootKeys,
-  state: KmsState,
+  state: KmsStateStore,
   telemetry: Telemetry,
 ): Promise<{ keys: KekProvider; keyring: Keyring | undefined }> {
   const kek = loadKek({ file: config.kekFile, base64: config.kekBase64?.reveal(), kid: config.kid });
@@ -43,7 +43,7 @@ export async function openKeys(
   }
   const keyring = await openKeyring({
     state,
-    name: PILLARS_KEY,
+    name: PILLARS_KEY_NAME,
     root,
     oldRoot,
     initialKek: kek,

@@ -24,7 +24,7 @@ export async function runKeyCommand(
   timeoutS?: number,
 ): Promise<{ stdout: string; warning: string | undefined }> {
   const { exitStatus, stdout, stderr } = await tryKeyCommand(command, setting, { timeoutS });
-  if (exitStatus === 0) return { stdout, warning: findKeyWarning(stderr) };
+  if (exitStatus === 0) return { stdout, warning: findKeyCommandWarning(stderr) };
   throw new ColonnadeError('misconfigured', `${setting} ${describeKeyCommandFailure(exitStatus, stderr)}`);
 }
 
@@ -59,7 +59,7 @@ export async function tryKeyCommand(
 }
 
 /** Finds the line in which a command warns of a problem that doesn't yet make it fail. */
-export function findKeyWarning(stderr: string): string | undefined {
+export function findKeyCommandWarning(stderr: string): string | undefined {
   const warning = /^root key warning: (.+)$/mu.exec(stderr)?.[1];
   return warning === undefined ? undefined : redactStderrTail(warning);
 }

@@ -4,11 +4,11 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createFolderState, type KmsState } from '@colonnade/keyring';
+import { createFolderState, type KmsStateStore } from '@colonnade/keyring';
 import { tempDir } from '@colonnade/test-support/temp';
 import { readKmsConfig } from '../config.ts';
 import { loadRootKeys } from './configured-keys.ts';
-import { openRootKeyCheck } from './root-key-check.ts';
+import { openRootKeyCommandCheck } from './root-key-check.ts';
 
 const KEY = randomBytes(32).toString('base64');
 const WORKING_SCRIPT = `echo ${KEY}`;
@@ -20,17 +20,19 @@ async function prepare(t: TestContext) {
   const runs = path.join(temp.path, 'runs');
   const state = createFolderState(temp.path);
   const setScript = (text: string) => Promise.all([writeFile(script, text), writeFile(runs, '')]);
-  async function open(env: Record<string, string> = {}, sharedState: KmsState = state) {
+  async function open(env: Record<string, string> = {}, sharedState: KmsStateStore = state) {
     const config = readKmsConfig({
       KMS_STATE_DIR: temp.path,
       NATS_NKEY_SEED: 'unused',
       KMS_ROOT_KEY_COMMAND: `echo >>${runs}; . ${script}`,
       ...env,
     });
-    return await openRootKeyCheck(config, await loadRootKeys(config), sharedState, { rootKeyAtRisk() {} });
+    return await openRootKeyCommandCheck(config, await loadRootKeys(config), sharedState, {
+      rootKeyAtRisk() {},
+    });
   }
   /** Starts a replica, and returns a function that runs one check. */
-  async function start(sharedState?: KmsState) {
+  async function start(sharedState?: KmsStateStore) {
     const check = await open({}, sharedState);
     assert.ok(check);
     return async () => {

@@ -4,7 +4,7 @@ import { ColonnadeError, clipText, type Vitals } from '@colonnade/contracts';
 import {
   decodeBase64,
   describeKeyCommandFailure,
-  type KmsState,
+  type KmsStateStore,
   type RootKey,
   redactStderrTail,
 } from '@colonnade/keyring';
@@ -12,13 +12,13 @@ import { z } from 'zod';
 import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { ConfiguredRootKeys } from './configured-keys.ts';
-import { findKeyWarning, tryKeyCommand } from './key-command.ts';
+import { findKeyCommandWarning, tryKeyCommand } from './key-command.ts';
 
 type Report = NonNullable<Vitals['root_key']>;
 type Result = Omit<Report, 'at_ms'>;
 type KeyCommand = { name: string; command: string; root: RootKey };
 
-export type RootKeyCheck = {
+export type RootKeyCommandCheck = {
   getLastReport(): Report;
   /** @throws ColonnadeError if the shared state is unavailable */
   run(signal: AbortSignal): Promise<void>;
@@ -39,12 +39,12 @@ const OK: Result = { state: 'ok', cause: '' };
  * have just worked at startup.
  * @returns undefined if there is nothing to check
  */
-export async function openRootKeyCheck(
+export async function openRootKeyCommandCheck(
   config: KmsConfig,
   { root, oldRoot, warning }: ConfiguredRootKeys,
-  state: KmsState,
+  state: KmsStateStore,
   telemetry: Pick<Telemetry, 'rootKeyAtRisk'>,
-): Promise<RootKeyCheck | undefined> {
+): Promise<RootKeyCommandCheck | undefined> {
   const commands = [
     { name: "the root key's unwrap command", command: config.rootKeyCommand?.reveal(), root },
     { name: "the old root key's unwrap command", command: config.oldRootKeyCommand?.reveal(), root: oldRoot },
@@ -104,6 +104,6 @@ async function check({ name, command, root }: KeyCommand, signal: AbortSignal): 
     const message = `${name} no longer prints the key that crypto-kms started with`;
     return { state: 'paused', cause: [message, redactStderrTail(stderr)].filter(Boolean).join(': ') };
   }
-  const warning = findKeyWarning(stderr);
+  const warning = findKeyCommandWarning(stderr);
   return warning === undefined ? OK : { state: 'warning', cause: warning };
 }

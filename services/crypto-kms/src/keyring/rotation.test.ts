@@ -6,10 +6,10 @@ import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { type KeyActionRecorder, maintainKey } from './rotation.ts';
+import { type KeyActionAuditor, maintainKey } from './rotation.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
-const record: KeyActionRecorder = (_act, _version, work) => work();
+const record: KeyActionAuditor = (_act, _version, work) => work();
 const silent = {
   record,
   dateGuard: { trustedNowMs: Date.now },
@@ -60,7 +60,7 @@ test('does nothing automatically that cannot be audited', async () => {
   await keyring.destroy(1, 0);
   const auditedActions: string[] = [];
   let isBusDown = true;
-  const recordAction: KeyActionRecorder = (act, version, work) => {
+  const recordAction: KeyActionAuditor = (act, version, work) => {
     auditedActions.push(`${act} ${version}`);
     if (isBusDown) throw new ColonnadeError('bus_unavailable', 'the stream is away');
     return work();

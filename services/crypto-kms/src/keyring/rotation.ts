@@ -1,12 +1,12 @@
 import type { Auditor } from '@colonnade/audit';
 import { isFromFuture, toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
-import { formatVersionRef, MAX_NOTICE_MS } from '@colonnade/keyring';
+import { formatVersionRef, MAX_ROTATION_NOTICE_MS } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { runAuditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
-export type KeyActionRecorder = (
+export type KeyActionAuditor = (
   action: 'rotate' | 'erase',
   version: number | undefined,
   work: () => Promise<KeyVersion>,
@@ -20,7 +20,7 @@ export type RotationOptions = {
   /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
   isPublic?: boolean;
   /** Audits each action. An action that can't be audited doesn't run. */
-  record: KeyActionRecorder;
+  record: KeyActionAuditor;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;
   onErased: (version: KeyVersion) => void;
@@ -45,7 +45,7 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     const ageMs = nowMs !== undefined && isMisdated(keyring.versions(), nowMs) ? Infinity : keyring.ageMs();
     if (maxAgeMs === undefined || ageMs === undefined) return;
     // Rotate early, so that the notice doesn't extend the life of the active version.
-    const noticeMs = options.isPublic ? Math.min(MAX_NOTICE_MS, Math.floor(maxAgeMs / 2)) : 0;
+    const noticeMs = options.isPublic ? Math.min(MAX_ROTATION_NOTICE_MS, Math.floor(maxAgeMs / 2)) : 0;
     if (ageMs < maxAgeMs - noticeMs) return;
     onRotated(await record('rotate', undefined, () => keyring.rotate(noticeMs)));
   } catch (cause) {
@@ -61,7 +61,7 @@ function isMisdated(versions: readonly KeyVersion[], nowMs: number): boolean {
 }
 
 /** Audits the service's own actions on a key just like an admin's: once before the action and once after. */
-export function createKeyActionRecorder(auditor: Auditor, key: string): KeyActionRecorder {
+export function createKeyActionAuditor(auditor: Auditor, key: string): KeyActionAuditor {
   return (action, version, work) => {
     const name = version === undefined ? key : formatVersionRef(key, version);
     const span = auditor.begin({

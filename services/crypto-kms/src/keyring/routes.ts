@@ -1,4 +1,4 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
@@ -26,7 +26,7 @@ export function keyRoutes(
   guard: GrantGuard,
   telemetry: Telemetry,
   undoMs: number,
-): Route[] {
+): BusRoute[] {
   const changeVersion = <T>(
     endpoint: VersionEndpoint,
     message: { grant: string; name: string; version: number },
@@ -41,14 +41,14 @@ export function keyRoutes(
     );
   };
   return [
-    createRoute(kmsListKeys, async () => {
+    createBusRoute(kmsListKeys, async () => {
       for (const keyring of keyrings) await keyring.refresh();
       const keys = keyrings.map((keyring) => {
         return { name: keyring.name, min_version: keyring.minVersion(), versions: [...keyring.versions()] };
       });
       return { keys };
     }),
-    createRoute(kmsRotateKey, (message, call) => {
+    createBusRoute(kmsRotateKey, (message, call) => {
       const { name } = message;
       const objectRef = { resource: 'keys', name, subresource: 'rotate' };
       return guard({ endpoint: kmsRotateKey, message, call, objectRef }, runAuditedChange, async () => {
@@ -57,21 +57,21 @@ export function keyRoutes(
         return { version };
       });
     }),
-    createRoute(kmsSetMinVersion, (request, call) =>
+    createBusRoute(kmsSetMinVersion, (request, call) =>
       changeVersion(kmsSetMinVersion, request, call, async (keyring) => {
         await keyring.setMinVersion(request.version);
         telemetry.minVersionSet(request);
         return {};
       }),
     ),
-    createRoute(kmsDestroyKey, (request, call) =>
+    createBusRoute(kmsDestroyKey, (request, call) =>
       changeVersion(kmsDestroyKey, request, call, async (keyring) => {
         const version = await keyring.destroy(request.version, undoMs);
         telemetry.keyDestroyed(version);
         return { version };
       }),
     ),
-    createRoute(kmsUndestroyKey, (request, call) =>
+    createBusRoute(kmsUndestroyKey, (request, call) =>
       changeVersion(kmsUndestroyKey, request, call, async (keyring) => {
         const version = await keyring.undestroy(request.version);
         telemetry.keyUndestroyed(version);

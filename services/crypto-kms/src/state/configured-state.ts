@@ -2,13 +2,17 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { KmsState } from '@colonnade/keyring';
+import type { KmsStateStore } from '@colonnade/keyring';
 import { openStateDir, openStreamState, type ReplicaOptions, STREAM_COPY_FILE } from '@colonnade/keyring';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import type { ConfiguredRootKeys } from '../keyring/configured-keys.ts';
-import { createStreamUsedGrants, openUsedGrants, type UsedGrants } from '../spent-tokens.ts';
-import { watchStateFolder } from './needed-files.ts';
+import {
+  createStreamUsedGrantTracker,
+  openFolderUsedGrantTracker,
+  type UsedGrantTracker,
+} from '../spent-tokens.ts';
+import { openStateFolderWithCopies } from './needed-files.ts';
 
 /**
  * Opens the folder or stream that `KMS_STATE` selects.
@@ -18,14 +22,14 @@ export async function openConfiguredState(
   config: KmsConfig,
   roots: ConfiguredRootKeys,
   connect: () => Promise<Bus>,
-): Promise<{ shared: KmsState; usedGrants: UsedGrants; listFiles(): NeededFile[] }> {
+): Promise<{ shared: KmsStateStore; usedGrants: UsedGrantTracker; listFiles(): NeededFile[] }> {
   const { stateDir } = config;
   openStateDir(stateDir);
   if (config.state === 'stream') {
     const bus = await connect();
     return {
       shared: await openStreamState(buildReplicaOptions(config, roots, bus)),
-      usedGrants: createStreamUsedGrants(bus),
+      usedGrants: createStreamUsedGrantTracker(bus),
       listFiles: () => [],
     };
   }
@@ -34,8 +38,8 @@ export async function openConfiguredState(
     const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
     throw new ColonnadeError('misconfigured', `the state in ${stateDir} was moved to a stream: ${fix}`);
   }
-  const { state, listFiles } = watchStateFolder(stateDir, roots.root);
-  return { shared: state, usedGrants: openUsedGrants(stateDir), listFiles };
+  const { state, listFiles } = openStateFolderWithCopies(stateDir, roots.root);
+  return { shared: state, usedGrants: openFolderUsedGrantTracker(stateDir), listFiles };
 }
 
 /**

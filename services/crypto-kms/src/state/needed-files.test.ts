@@ -4,17 +4,17 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { openKeyring, toRootKey } from '@colonnade/keyring';
-import { trackFileCopies } from '@colonnade/service-kit/restart';
+import { trackInMemoryFileCopies } from '@colonnade/service-kit/restart';
 import { tempDir } from '@colonnade/test-support/temp';
 import { z } from 'zod';
-import { listKeyFiles, watchStateFolder } from './needed-files.ts';
+import { listKeyFiles, openStateFolderWithCopies } from './needed-files.ts';
 
 const makeRoot = () => toRootKey(createSecretKey(randomBytes(32)));
 
 test('routine changes to the state are not losses, but a regenerated key and a deleted CA are', async () => {
   await using dir = await tempDir('needed');
   const root = makeRoot();
-  const { state, listFiles } = watchStateFolder(dir.path, root);
+  const { state, listFiles } = openStateFolderWithCopies(dir.path, root);
   const listProblems = () => listFiles().flatMap((file) => file.findProblem() ?? []);
   const add = (name: string) => {
     state.open(path.dirname(name));
@@ -43,7 +43,7 @@ test('routine changes to the state are not losses, but a regenerated key and a d
 
 test('a folder that is written back has the changes made since the last check', async () => {
   await using dir = await tempDir('needed');
-  const { state, listFiles } = watchStateFolder(dir.path, makeRoot());
+  const { state, listFiles } = openStateFolderWithCopies(dir.path, makeRoot());
   const findLost = () => listFiles().filter((file) => file.findProblem() !== undefined);
   const zEntry = z.object({ deleted: z.boolean().optional() });
   const groups = ['readers', 'revoked', 'sign-ins'];
@@ -67,7 +67,7 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   const kekFile = path.join(dir.path, 'kek');
   const rootKeyFile = path.join(dir.path, 'root');
   for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
-  const list = trackFileCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
+  const list = trackInMemoryFileCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
   const listProblems = () => list().flatMap((file) => file.findProblem() ?? []);
   assert.deepEqual(listProblems(), []);
   rmSync(kekFile);

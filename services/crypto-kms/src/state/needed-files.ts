@@ -1,11 +1,11 @@
 import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
-import { createFolderState, isSameKeyVersion, type KmsState, type RootKey } from '@colonnade/keyring';
+import { createFolderState, isSameKeyVersion, type KmsStateStore, type RootKey } from '@colonnade/keyring';
 import {
   checkJson,
   type NeededFile,
   type NeededFileRule,
-  trackFileCopies,
+  trackInMemoryFileCopies,
 } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import { loadKek } from '../keyring/configured-keys.ts';
@@ -34,10 +34,10 @@ export function listKeyFiles({
  * Opens a state folder, and keeps copies of its lasting files. Each write updates its copy before it returns, because a
  * stale copy would undo a revocation or lose a new key.
  */
-export function watchStateFolder(
+export function openStateFolderWithCopies(
   dir: string,
   root: RootKey | undefined,
-): { state: KmsState; listFiles(): NeededFile[] } {
+): { state: KmsStateStore; listFiles(): NeededFile[] } {
   const folder = createFolderState(dir);
   const kinds = Object.entries(buildRulesByPattern(dir, root));
   const listRules = (find: (pattern: string) => string[]) =>
@@ -46,12 +46,12 @@ export function watchStateFolder(
         .map(folder.locate)
         .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...buildRule(file) })),
     );
-  const copies = trackFileCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
+  const copies = trackInMemoryFileCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
   const update = (name: string) => () => {
     for (const rule of listRules((pattern) => (path.matchesGlob(name, pattern) ? [name] : [])))
       copies.update(rule);
   };
-  const state: KmsState = {
+  const state: KmsStateStore = {
     ...folder,
     create: (name, schema, content) => folder.create(name, schema, content).finally(update(name)),
     replace: (name, schema, content) => folder.replace(name, schema, content).finally(update(name)),

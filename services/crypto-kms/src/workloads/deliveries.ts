@@ -1,18 +1,18 @@
 import { hash, timingSafeEqual } from 'node:crypto';
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
-  kmsDeliverTask,
-  kmsPermitDelivery,
+  kmsDeliverTaskToken,
+  kmsPermitTaskTokenDelivery,
   type RequestWithoutGrant,
 } from '@colonnade/contracts';
 import { type BeginAuditSpan, runAudited, verifyWithAudit } from '../audit-trail.ts';
 import type { Mac } from '../mac-key.ts';
-import { checkAudience, type IdentityDeps, toAuditUser } from './routes.ts';
-import type { SigningKeys } from './signing-keys.ts';
+import { checkAudience, toAuditUser, type WorkloadRouteDeps } from './routes.ts';
+import type { SigningKeyProvider } from './signing-keys.ts';
 
-type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
-  signingKeys: Pick<SigningKeys, 'getSigner'>;
+type DeliveryDeps = Pick<WorkloadRouteDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
+  signingKeys: Pick<SigningKeyProvider, 'getSigner'>;
   mac: Mac;
 };
 
@@ -20,15 +20,21 @@ type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard
  * Routes that deliver a task's tokens to its minions. Once the task's creator has permitted delivery, masters can fetch
  * tokens until the task ends.
  */
-export function deliveryRoutes(deps: DeliveryDeps): Route[] {
+export function taskTokenDeliveryRoutes(deps: DeliveryDeps): BusRoute[] {
   return [permitRoute(deps), deliverRoute(deps)];
 }
 
-function permitRoute({ guard, audiences, signingKeys, mac }: DeliveryDeps): Route {
-  return createRoute(kmsPermitDelivery, (message, call) => {
+function permitRoute({ guard, audiences, signingKeys, mac }: DeliveryDeps): BusRoute {
+  return createBusRoute(kmsPermitTaskTokenDelivery, (message, call) => {
     const { task, audience, algorithm } = message;
     const reveals = [{ tgt_type: 'task' as const }];
-    const request = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: toObjectRef(task) };
+    const request = {
+      endpoint: kmsPermitTaskTokenDelivery,
+      message,
+      call,
+      reveals,
+      objectRef: toObjectRef(task),
+    };
     return guard(request, runAudited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
@@ -38,13 +44,13 @@ function permitRoute({ guard, audiences, signingKeys, mac }: DeliveryDeps): Rout
   });
 }
 
-function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): Route {
-  return createRoute(kmsDeliverTask, async (message, call) => {
+function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): BusRoute {
+  return createBusRoute(kmsDeliverTaskToken, async (message, call) => {
     const { task, template, audience, algorithm } = message;
     const begin: BeginAuditSpan = (user) =>
       trail.begin({
         verb: 'renew',
-        endpoint: kmsDeliverTask,
+        endpoint: kmsDeliverTaskToken,
         call,
         user,
         caller: 'pillar-api',
@@ -71,7 +77,10 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
  * Computes a delivery permit as the MAC of a SHA-512 digest. SHA-256 would let pillar-api forge permits, because it can
  * request the MAC of any SHA-256 digest.
  */
-function computePermit(mac: Mac, request: RequestWithoutGrant<typeof kmsPermitDelivery.request>): string {
+function computePermit(
+  mac: Mac,
+  request: RequestWithoutGrant<typeof kmsPermitTaskTokenDelivery.request>,
+): string {
   const { task, template, audience, algorithm } = request;
   return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSecretKey, hkdfSync, randomBytes, sign, verify } from 'node:crypto';
 import { test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
-import { deriveEd25519, deriveP256, toScalar } from './signing-keys.ts';
+import { deriveEd25519, deriveP256, toP256PrivateScalar } from './signing-keys.ts';
 
 const SEED = createSecretKey(Buffer.from('07'.padStart(64, '0'), 'hex'));
 const VECTOR = [
@@ -53,10 +53,10 @@ test('a scalar is between 1 and n-1, even for boundary inputs', () => {
     [N, 2n],
     [2n ** 320n - 1n, ((2n ** 320n - 1n) % (N - 1n)) + 1n],
   ] as const)
-    assert.equal(toNumber(toScalar(toBytes(wide))), scalar);
+    assert.equal(toNumber(toP256PrivateScalar(toBytes(wide))), scalar);
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 40, maxLength: 40 }), (wide) => {
-      const scalar = toScalar(wide);
+      const scalar = toP256PrivateScalar(wide);
       assert.equal(scalar.length, 32);
       assert.ok(toNumber(scalar) >= 1n && toNumber(scalar) < N);
     }),

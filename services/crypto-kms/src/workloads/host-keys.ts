@@ -9,11 +9,11 @@ import {
   zPlatformTrust,
   zWorkload,
 } from '@colonnade/contracts';
-import { createPlatformVerifier } from '@colonnade/identity';
-import type { KmsState } from '@colonnade/keyring';
+import { createPlatformTokenVerifier } from '@colonnade/identity';
+import type { KmsStateStore } from '@colonnade/keyring';
 import { z } from 'zod';
-import type { Revocations } from '../spent-tokens.ts';
-import type { PendingEnrollments } from './tokens.ts';
+import type { RevocationStore } from '../spent-tokens.ts';
+import type { PendingEnrollmentStore } from './tokens.ts';
 
 const GROUP = 'host-keys';
 const format = 'colonnade-host-key/1';
@@ -26,7 +26,7 @@ const zHostKey = z.strictObject({
 type Host = { workload: Workload; sid: string };
 
 /** The long-lived keys of hosts, one per enrolment. Only a hash of each secret is stored. */
-export type HostKeys = {
+export type HostKeyRegistry = {
   /**
    * Exchanges a one-time token for a key. Retrying with the same secret is allowed.
    * @throws ColonnadeError `unauthorized`
@@ -46,9 +46,12 @@ export type HostKeys = {
 const getFilePath = (sid: string) => `${GROUP}/${sid}.json`;
 
 /** @throws ColonnadeError `misconfigured` when the state cannot be used */
-export function openHostKeys(state: KmsState, enrollments: PendingEnrollments): HostKeys {
+export function openHostKeyRegistry(
+  state: KmsStateStore,
+  enrollments: PendingEnrollmentStore,
+): HostKeyRegistry {
   state.open(GROUP);
-  const verifyPlatformToken = createPlatformVerifier();
+  const verifyPlatformToken = createPlatformTokenVerifier();
   const verify = async (key: string): Promise<Host> => {
     const [, sid = '', credential = ''] = HOST_KEY_PATTERN.exec(key) ?? [];
     await state.refresh();
@@ -92,7 +95,10 @@ export function openHostKeys(state: KmsState, enrollments: PendingEnrollments): 
  * Wraps `revocations` so that revoking an enrolment also deletes its key. Revocations are forgotten after a year, but
  * keys never expire.
  */
-export function withHostKeyDeletion(state: KmsState, revocations: Revocations): Revocations {
+export function withHostKeyDeletionOnRevoke(
+  state: KmsStateStore,
+  revocations: RevocationStore,
+): RevocationStore {
   return {
     ...revocations,
     async revoke(sid, untilS) {

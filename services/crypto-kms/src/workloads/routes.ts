@@ -1,21 +1,21 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
+  canWorkloadReadScope,
   type Endpoint,
-  isWorkloadScope,
   kmsCreateEnrollment,
+  kmsDecryptForWorkload,
   kmsEnroll,
-  kmsIssueTask,
-  kmsOpenForWorkload,
-  kmsRenewWorkload,
-  kmsUseHostKey,
+  kmsIssueTaskToken,
+  kmsRenewWorkloadToken,
+  kmsSignInWithHostKey,
   type ObjectRef,
   WORKLOAD_AUDIENCE,
   type Workload,
-  workloadSubject,
+  workloadTokenSubject,
 } from '@colonnade/contracts';
-import type { TaskView, WorkloadIdentity } from '@colonnade/identity';
+import type { LiveTaskCache, WorkloadIdentity } from '@colonnade/identity';
 import { type KekProvider, openValue } from '@colonnade/keyring';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import {
@@ -28,17 +28,17 @@ import {
 import { buildOutcomeAnnotations, checkBatchBytes, processEachItem } from '../batch.ts';
 import { buildAad, checkOpenContext } from '../context.ts';
 import type { GrantGuard } from '../grants.ts';
-import type { Revocations } from '../spent-tokens.ts';
+import type { RevocationStore } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { HostKeys } from './host-keys.ts';
-import type { IssueOptions, PendingEnrollments, WorkloadTokens } from './tokens.ts';
+import type { HostKeyRegistry } from './host-keys.ts';
+import type { IssueOptions, PendingEnrollmentStore, WorkloadTokenService } from './tokens.ts';
 
-export type IdentityDeps = {
-  tokens: WorkloadTokens;
-  enrollments: PendingEnrollments;
-  hostKeys: HostKeys;
-  revocations: Pick<Revocations, 'isRevoked'>;
-  tasks: Pick<TaskView, 'requireLive'>;
+export type WorkloadRouteDeps = {
+  tokens: WorkloadTokenService;
+  enrollments: PendingEnrollmentStore;
+  hostKeys: HostKeyRegistry;
+  revocations: Pick<RevocationStore, 'isRevoked'>;
+  tasks: Pick<LiveTaskCache, 'requireLive'>;
   /** The other audiences that tokens may be issued for. */
   audiences: readonly string[];
   guard: GrantGuard;
@@ -58,7 +58,7 @@ export function toAuditUser({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'w
   return { username: sub, groups: [GROUP_BY_KIND[workload.kind]] };
 }
 
-export function workloadRoutes(deps: IdentityDeps): Route[] {
+export function workloadRoutes(deps: WorkloadRouteDeps): BusRoute[] {
   return [issueTaskRoute(deps), renewRoute(deps), createEnrollmentRoute(deps), ...hostRoutes(deps)];
 }
 
@@ -67,11 +67,11 @@ export function workloadRoutes(deps: IdentityDeps): Route[] {
  * are not enough. The grant's user becomes the task's owner, so a task never gets template defaults that another user
  * saved.
  */
-function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
-  return createRoute(kmsIssueTask, (message, call) => {
+function issueTaskRoute({ tokens, guard }: WorkloadRouteDeps): BusRoute {
+  return createBusRoute(kmsIssueTaskToken, (message, call) => {
     const { task, template } = message;
     const request = {
-      endpoint: kmsIssueTask,
+      endpoint: kmsIssueTaskToken,
       message,
       call,
       // The token can decrypt all of the task's secrets.
@@ -85,12 +85,12 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
 }
 
 /** A workload needs only its current token to renew it, but a task that has ended can't renew. */
-function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
-  return createRoute(kmsRenewWorkload, async ({ token, minion, ...issueOptions }, call) => {
+function renewRoute({ tokens, tasks, audiences, trail }: WorkloadRouteDeps): BusRoute {
+  return createBusRoute(kmsRenewWorkloadToken, async ({ token, minion, ...issueOptions }, call) => {
     const begin = (user: Parameters<AuditTrail['begin']>[0]['user'], objectRef?: ObjectRef) =>
       trail.begin({
         verb: 'renew',
-        endpoint: kmsRenewWorkload,
+        endpoint: kmsRenewWorkloadToken,
         call,
         user,
         caller: 'pillar-api',
@@ -133,8 +133,8 @@ function toMinionWorkload(workload: Workload, minion: string): Workload {
   throw new ColonnadeError('forbidden', 'only a master can get identities for its minions');
 }
 
-function createEnrollmentRoute({ enrollments, hostKeys, guard }: IdentityDeps): Route {
-  return createRoute(kmsCreateEnrollment, (message, call) => {
+function createEnrollmentRoute({ enrollments, hostKeys, guard }: WorkloadRouteDeps): BusRoute {
+  return createBusRoute(kmsCreateEnrollment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services can enroll', { field: 'workload' });
@@ -153,10 +153,10 @@ function createEnrollmentRoute({ enrollments, hostKeys, guard }: IdentityDeps): 
 }
 
 /** Routes that issue a token to a host in exchange for its one-time token or its long-lived key. */
-function hostRoutes({ tokens, enrollments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
+function hostRoutes({ tokens, enrollments, hostKeys, revocations, trail }: WorkloadRouteDeps): BusRoute[] {
   const issue = async (
     request: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: CallContext },
-    identify: () => ReturnType<HostKeys['verify']>,
+    identify: () => ReturnType<HostKeyRegistry['verify']>,
   ) => {
     const begin: BeginAuditSpan = (user) => trail.begin({ ...request, user, caller: 'pillar-api' });
     const { workload, sid } = await verifyWithAudit(begin, async () => {
@@ -165,17 +165,17 @@ function hostRoutes({ tokens, enrollments, hostKeys, revocations, trail }: Ident
         throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
       return host;
     });
-    const span = begin(toAuditUser({ sub: workloadSubject(workload), workload }));
+    const span = begin(toAuditUser({ sub: workloadTokenSubject(workload), workload }));
     return runAudited(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
   };
   return [
-    createRoute(kmsEnroll, ({ token, secret }, call) =>
+    createBusRoute(kmsEnroll, ({ token, secret }, call) =>
       issue({ verb: 'enrol', endpoint: kmsEnroll, call }, () =>
         secret === undefined ? enrollments.use(token) : hostKeys.enroll(token, secret),
       ),
     ),
-    createRoute(kmsUseHostKey, ({ key }, call) =>
-      issue({ verb: 'renew', endpoint: kmsUseHostKey, call }, () => hostKeys.verify(key)),
+    createBusRoute(kmsSignInWithHostKey, ({ key }, call) =>
+      issue({ verb: 'renew', endpoint: kmsSignInWithHostKey, call }, () => hostKeys.verify(key)),
     ),
   ];
 }
@@ -195,8 +195,8 @@ function toObjectRef(workload: Workload): ObjectRef {
 
 type WorkloadOpenDeps = {
   keys: KekProvider;
-  tokens: Pick<WorkloadTokens, 'verify'>;
-  tasks: Pick<TaskView, 'requireLive'>;
+  tokens: Pick<WorkloadTokenService, 'verify'>;
+  tasks: Pick<LiveTaskCache, 'requireLive'>;
   rateLimiter: RateLimiter;
   trail: AuditTrail;
   telemetry: Telemetry;
@@ -206,17 +206,17 @@ type WorkloadOpenDeps = {
  * Decrypts a workload's secrets based on its own token, without trusting pillar-api. It refuses tasks that are unknown
  * or have ended, and refuses all tasks while their states are unavailable.
  */
-export function openForWorkloadRoute({
+export function decryptForWorkloadRoute({
   keys,
   tokens,
   tasks,
   rateLimiter,
   trail,
   telemetry,
-}: WorkloadOpenDeps): Route {
-  return createRoute(kmsOpenForWorkload, async ({ token, items }, call) => {
+}: WorkloadOpenDeps): BusRoute {
+  return createBusRoute(kmsDecryptForWorkload, async ({ token, items }, call) => {
     const begin: BeginAuditSpan = (user) =>
-      trail.begin({ verb: 'open', endpoint: kmsOpenForWorkload, call, user, caller: 'pillar-api' });
+      trail.begin({ verb: 'open', endpoint: kmsDecryptForWorkload, call, user, caller: 'pillar-api' });
     const identity = await verifyWithAudit(begin, () => tokens.verify(token));
     const { workload, sub } = identity;
     const results = await runAudited(
@@ -231,7 +231,7 @@ export function openForWorkloadRoute({
           );
         return processEachItem(items, call, ({ context, enc }) => {
           checkOpenContext(context);
-          if (!isWorkloadScope(workload, context) || context.tgt_id.includes(':'))
+          if (!canWorkloadReadScope(workload, context) || context.tgt_id.includes(':'))
             throw new ColonnadeError('kms_refused', 'the scope does not belong to this workload', {
               field: 'context',
             });

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { IDENTITY_KEY, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
+import { IDENTITY_KEY_NAME, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
 import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeJwt, decodeProtectedHeader, SignJWT } from 'jose';
-import { createSigningKeys } from './signing-keys.ts';
-import { createWorkloadTokens } from './tokens.ts';
+import { createSigningKeyProvider } from './signing-keys.ts';
+import { createWorkloadTokenService } from './tokens.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
 const TASK = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' } as const;
@@ -17,15 +17,15 @@ async function prepare() {
   const clock = { ms: 1_800_000_000_000 };
   const options = {
     state: createFolderState(dir.path),
-    name: IDENTITY_KEY,
+    name: IDENTITY_KEY_NAME,
     root,
     prepublishMs: 60_000,
     nowMs: () => clock.ms,
   };
   const open = async () => {
     const keyring = await openKeyring(options);
-    const keys = createSigningKeys(keyring, () => clock.ms);
-    const tokens = createWorkloadTokens({
+    const keys = createSigningKeyProvider(keyring, () => clock.ms);
+    const tokens = createWorkloadTokenService({
       keys,
       issuer: 'https://colonnade.example',
       nowS: () => Math.floor(clock.ms / 1000),
@@ -142,7 +142,7 @@ test('reloads keys from disk, and has none without a root key', async () => {
   await using world = await prepare();
   const { token } = await (await world.open()).tokens.issue(TASK, { algorithm: 'ES256' });
   assert.deepEqual((await (await world.open()).tokens.verify(token)).workload, TASK);
-  const keyless = createSigningKeys(undefined);
+  const keyless = createSigningKeyProvider(undefined);
   assert.deepEqual(await keyless.jwks(), []);
   await assert.rejects(keyless.getSigner('EdDSA'), { code: 'key_not_configured' });
 });

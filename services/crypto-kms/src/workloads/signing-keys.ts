@@ -14,7 +14,7 @@ import { calculateJwkThumbprint } from 'jose';
 type VersionKey = SigningKey & { version: number };
 
 /** The keys that sign workload tokens. Each version has one key per algorithm. */
-export type SigningKeys = {
+export type SigningKeyProvider = {
   /** @throws ColonnadeError `key_not_configured`, or `unprocessable` for RS256 without a key */
   getSigner(alg: WorkloadAlgorithm): Promise<VersionKey>;
   /**
@@ -41,11 +41,11 @@ const REFRESH_INTERVAL_MS = 1000;
  * @param keyring undefined if there is no root key, in which case identities are unavailable and signing fails
  * @param rsaKeys keys for other audiences, which are published but never used for verification here
  */
-export function createSigningKeys(
+export function createSigningKeyProvider(
   keyring: Keyring | undefined,
   nowMs: () => number = Date.now,
   rsaKeys: readonly SigningKey[] = [],
-): SigningKeys {
+): SigningKeyProvider {
   const derived = new Map<string, Promise<readonly [VersionKey, VersionKey]>>();
   const getDerivedKeys = (kid: string, version: number, key: KeyObject) => {
     const versionKeys = derived.get(kid) ?? deriveVersionKeys(version, key);
@@ -159,7 +159,7 @@ export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
  */
 export async function deriveP256(seed: KeyObject): Promise<SigningKey> {
   const wide = expand(seed, 'P-256', P256_WIDE_BYTES);
-  const scalar = toScalar(wide);
+  const scalar = toP256PrivateScalar(wide);
   const ecdh = createECDH('prime256v1');
   try {
     ecdh.setPrivateKey(scalar);
@@ -178,7 +178,7 @@ export async function deriveP256(seed: KeyObject): Promise<SigningKey> {
 }
 
 /** Computes (wide mod (n-1)) + 1 as 32 big-endian bytes. */
-export function toScalar(wide: Uint8Array): Buffer {
+export function toP256PrivateScalar(wide: Uint8Array): Buffer {
   const number = (BigInt(`0x${Buffer.from(wide).toString('hex')}`) % (P256_ORDER - 1n)) + 1n;
   return Buffer.from(number.toString(16).padStart(64, '0'), 'hex');
 }

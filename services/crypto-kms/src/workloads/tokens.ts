@@ -11,16 +11,16 @@ import {
   type Workload,
   type WorkloadAlgorithm,
   type WorkloadTokenType,
-  workloadSubject,
+  workloadTokenSubject,
   zWorkload,
 } from '@colonnade/contracts';
-import { createWorkloadCheck, type WorkloadIdentity } from '@colonnade/identity';
-import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
+import { createWorkloadVerifierReturningKey, type WorkloadIdentity } from '@colonnade/identity';
+import { type KmsStateStore, removeExpiredEntries } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { SignJWT } from 'jose';
 import { z } from 'zod';
-import type { Revocations } from '../spent-tokens.ts';
-import type { SigningKeys } from './signing-keys.ts';
+import type { RevocationStore } from '../spent-tokens.ts';
+import type { SigningKeyProvider } from './signing-keys.ts';
 
 export type IssuedWorkloadToken = { token: string; jti: string; expires_at_ms: number };
 
@@ -41,11 +41,11 @@ export type IssueOptions = {
  */
 type VerifiedWorkload = WorkloadIdentity & { gen: number };
 
-export type WorkloadTokens = {
+export type WorkloadTokenService = {
   issuer: string;
   issue(workload: Workload, options?: IssueOptions): Promise<IssuedWorkloadToken>;
   /**
-   * Checks the signature, claims and revocation status of a token addressed to Colonnade. Use `TaskView` to check that
+   * Checks the signature, claims and revocation status of a token addressed to Colonnade. Use `LiveTaskCache` to check that
    * its task is still active. A token is also refused if its chain of renewals began with a key below the minimum
    * version, because a forged token could otherwise be renewed forever.
    * @throws ColonnadeError `unauthorized`, `unavailable`
@@ -54,14 +54,14 @@ export type WorkloadTokens = {
 };
 
 /** Issues and verifies workload tokens. Each lasts at most 15 minutes, and its holder can renew it. */
-export function createWorkloadTokens(deps: {
-  keys: SigningKeys;
+export function createWorkloadTokenService(deps: {
+  keys: SigningKeyProvider;
   issuer: string;
-  revocations: Pick<Revocations, 'isRevoked'>;
+  revocations: Pick<RevocationStore, 'isRevoked'>;
   nowS: () => number;
-}): WorkloadTokens {
+}): WorkloadTokenService {
   const { keys, issuer, revocations, nowS } = deps;
-  const check = createWorkloadCheck({
+  const check = createWorkloadVerifierReturningKey({
     keys: { getIssuer: async () => issuer, find: (kid) => keys.find(kid) },
     audience: WORKLOAD_AUDIENCE,
     nowMs: () => nowS() * 1000,
@@ -78,7 +78,7 @@ export function createWorkloadTokens(deps: {
       const token = await new SignJWT({ colonnade: workload, gen, ...(sid === undefined ? {} : { sid }) })
         .setProtectedHeader({ alg, kid, typ: type })
         .setIssuer(issuer)
-        .setSubject(workloadSubject(workload))
+        .setSubject(workloadTokenSubject(workload))
         .setAudience(audience ?? WORKLOAD_AUDIENCE)
         .setIssuedAt(now)
         // Backdate `nbf`, or a verifier with a slightly slow clock would refuse a new token.
@@ -114,7 +114,7 @@ const zEnrollment = z.strictObject({
  * Pending enrolments, which let a host claim its first identity. Each is stored as `enrolments/<sid>.json` until it is
  * used.
  */
-export type PendingEnrollments = {
+export type PendingEnrollmentStore = {
   /**
    * @returns the one-time token. Only its hash is stored
    * @throws ColonnadeError `conflict` if the sid already exists
@@ -136,11 +136,11 @@ export type PendingEnrollments = {
 };
 
 /** @throws ColonnadeError `misconfigured` if other users can access the folder */
-export async function openPendingEnrollments(
-  state: KmsState,
+export async function openPendingEnrollmentStore(
+  state: KmsStateStore,
   nowMs: () => number,
   dateGuard: DateGuard = { trustedNowMs: nowMs },
-): Promise<PendingEnrollments> {
+): Promise<PendingEnrollmentStore> {
   const dir = 'enrolments';
   state.open(dir);
   const getFilePath = (sid: string) => path.join(dir, `${sid}.json`);

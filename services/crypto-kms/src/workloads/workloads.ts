@@ -1,7 +1,7 @@
-import type { Bus, Route } from '@colonnade/bus';
-import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
-import { createTaskView, type TaskView } from '@colonnade/identity';
-import type { KekProvider, KmsState } from '@colonnade/keyring';
+import type { Bus, BusRoute } from '@colonnade/bus';
+import { IDENTITY_KEY_NAME, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
+import { createLiveTaskCache, type LiveTaskCache } from '@colonnade/identity';
+import type { KekProvider, KmsStateStore } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
@@ -10,24 +10,24 @@ import type { KmsConfig } from '../config.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { ConfiguredRootKeys } from '../keyring/configured-keys.ts';
 import type { Mac } from '../mac-key.ts';
-import type { Revocations } from '../spent-tokens.ts';
+import type { RevocationStore } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { deliveryRoutes } from './deliveries.ts';
-import { type HostKeys, openHostKeys } from './host-keys.ts';
-import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
+import { taskTokenDeliveryRoutes } from './deliveries.ts';
+import { type HostKeyRegistry, openHostKeyRegistry } from './host-keys.ts';
+import { decryptForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
-import { createSigningKeys, type SigningKey } from './signing-keys.ts';
+import { createSigningKeyProvider, type SigningKey } from './signing-keys.ts';
 import {
-  createWorkloadTokens,
-  openPendingEnrollments,
-  type PendingEnrollments,
-  type WorkloadTokens,
+  createWorkloadTokenService,
+  openPendingEnrollmentStore,
+  type PendingEnrollmentStore,
+  type WorkloadTokenService,
 } from './tokens.ts';
 
 type WorkloadState = {
   keyring: Keyring | undefined;
-  enrollments: PendingEnrollments;
-  hostKeys: HostKeys;
+  enrollments: PendingEnrollmentStore;
+  hostKeys: HostKeyRegistry;
   rsaKeys: readonly SigningKey[];
 };
 
@@ -39,52 +39,52 @@ type WorkloadState = {
 export async function openWorkloadState(
   config: KmsConfig,
   { root, oldRoot }: ConfiguredRootKeys,
-  state: KmsState,
+  state: KmsStateStore,
   dateGuard: DateGuard,
 ): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
     root === undefined
       ? undefined
-      : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  const enrollments = await openPendingEnrollments(state, Date.now, dateGuard);
+      : await openKeyring({ state, name: IDENTITY_KEY_NAME, root, oldRoot, prepublishMs });
+  const enrollments = await openPendingEnrollmentStore(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
-  return { keyring, rsaKeys, enrollments, hostKeys: openHostKeys(state, enrollments) };
+  return { keyring, rsaKeys, enrollments, hostKeys: openHostKeyRegistry(state, enrollments) };
 }
 
-export type Workloads = {
-  tasks: TaskView;
-  routes: readonly Route[];
-  tokens: WorkloadTokens;
-  hostKeys: HostKeys;
+export type WorkloadIdentityService = {
+  tasks: LiveTaskCache;
+  routes: readonly BusRoute[];
+  tokens: WorkloadTokenService;
+  hostKeys: HostKeyRegistry;
   jwks(): Promise<PublicJwk[]>;
 };
 
 /** Assembles the workload side of the service: its routes, and the public keys that verifiers need. */
-export function createWorkloads(
+export function createWorkloadIdentityService(
   config: KmsConfig,
   state: WorkloadState,
   deps: {
     bus: Pick<Bus, 'readEntries'>;
     keys: KekProvider;
     mac: Mac;
-    revocations: Revocations;
+    revocations: RevocationStore;
     guard: GrantGuard;
     rateLimiter: RateLimiter;
     trail: AuditTrail;
     telemetry: Telemetry;
     nowS: () => number;
   },
-): Workloads {
+): WorkloadIdentityService {
   const { bus, revocations, nowS, telemetry } = deps;
-  const signingKeys = createSigningKeys(state.keyring, Date.now, state.rsaKeys);
-  const tokens = createWorkloadTokens({
+  const signingKeys = createSigningKeyProvider(state.keyring, Date.now, state.rsaKeys);
+  const tokens = createWorkloadTokenService({
     keys: signingKeys,
     issuer: config.identityIssuer,
     revocations,
     nowS,
   });
-  const tasks = createTaskView({
+  const tasks = createLiveTaskCache({
     read: (afterSeq) => bus.readEntries(TASK_STATES_STREAM, afterSeq),
     onError(error) {
       telemetry.countTaskStatesFailure();
@@ -96,8 +96,8 @@ export function createWorkloads(
   return {
     routes: [
       ...workloadRoutes({ ...deps, tokens, enrollments, hostKeys, tasks, audiences }),
-      ...deliveryRoutes({ ...deps, tokens, signingKeys, tasks, audiences }),
-      openForWorkloadRoute({ ...deps, tokens, tasks }),
+      ...taskTokenDeliveryRoutes({ ...deps, tokens, signingKeys, tasks, audiences }),
+      decryptForWorkloadRoute({ ...deps, tokens, tasks }),
     ],
     tokens,
     hostKeys,

@@ -4,21 +4,21 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { type AffectedMinionInfo, ColonnadeError, type Compatibility } from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError, type CompatibilityRelease } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
-import type { GenerationHooks } from './generation-hooks.ts';
-import { createMinionStep } from './minion-step.ts';
+import type { GenerationHookRunner } from './generation-hooks.ts';
+import { createCompareAndWriteStep } from './minion-step.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
 import {
   COLLECTIONS_FILE,
   getPolicyFolders,
   readPolicy,
   readPolicyDigest,
-  repairFolders,
+  repairInterruptedSwap,
 } from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
 
@@ -33,14 +33,14 @@ const buildMinion = (id: string): AffectedMinionInfo => ({
 const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', dek_wrapped_b64: 'w' } };
 
 /** Sets up a state folder and database for running generations, each with its own hooks. */
-async function startWorld(compatibility?: Compatibility) {
+async function startWorld(compatibility?: CompatibilityRelease) {
   const resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('put')).path;
   const file = path.join(dir, 'hooks.sqlite');
   const open = () => resources.use(openRunStore(file)).generations;
   const ran: string[] = [];
   const loggedCounts: number[][] = [];
-  const hooks: GenerationHooks = {
+  const hooks: GenerationHookRunner = {
     run: async () => undefined,
     runEnd: async () => 'off',
     runNodeReady: async (generation, { id }) => void ran.push(`ready ${generation} ${id}`),
@@ -49,11 +49,11 @@ async function startWorld(compatibility?: Compatibility) {
   };
   const createStep = (
     store: GenerationStore,
-    hookOverrides: Partial<GenerationHooks> = {},
+    hookOverrides: Partial<GenerationHookRunner> = {},
     generation = 'g',
     { generationHooksMs = 60_000, concurrency = 1, minions = IDS.length, stop = new AbortController() } = {},
   ) =>
-    createMinionStep(
+    createCompareAndWriteStep(
       false,
       { stateDir: dir, generationHooksMs, concurrency, compatibility },
       {
@@ -81,7 +81,7 @@ async function startWorld(compatibility?: Compatibility) {
     readAll: () => Promise.all(IDS.map((id) => read(id))),
     /** Repairs the folders, as a new leader does on startup. */
     repair: async () => {
-      for (const id of IDS) await repairFolders(getFolders(id));
+      for (const id of IDS) await repairInterruptedSwap(getFolders(id));
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
@@ -275,7 +275,7 @@ describe('activating policies with per-minion hooks', () => {
   test('handles minions one at a time, and a veto affects only its own minion', async () => {
     await using world = await startWorld();
     const store = world.open();
-    const ready: GenerationHooks['runNodeReady'] = async (_, { id }) => {
+    const ready: GenerationHookRunner['runNodeReady'] = async (_, { id }) => {
       world.ran.push(`ready ${id} ${listSwappedIds(store)}`);
       return id === 'b' ? '10-check: exit code 1' : undefined;
     };

@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
-import type { AffectedMinionInfo, Compatibility } from '@colonnade/contracts';
+import type { AffectedMinionInfo, CompatibilityRelease } from '@colonnade/contracts';
 import { forEachConcurrently } from '../for-each.ts';
 import type { GenerationStore, SwappedPolicy } from '../store/generation-store.ts';
 import type { AcceptedPolicy } from '../store/shared-policies.ts';
 import type { MinionName } from '../store/touches.ts';
-import type { GenerationHooks } from './generation-hooks.ts';
+import type { GenerationHookRunner } from './generation-hooks.ts';
 import { packPolicy } from './packed-policy.ts';
 import {
   catchFolderProblem,
@@ -27,17 +27,17 @@ export type NewPolicy = SwappedPolicy & {
 export type ActivationContext = {
   generation: string;
   stateDir: string;
-  compatibility: Compatibility;
+  compatibility: CompatibilityRelease;
   /** The remaining time for node-ready hooks, shared by all minions. */
   hooksTime: { leftMs: number };
   store: GenerationStore;
-  hooks: GenerationHooks;
+  hooks: GenerationHookRunner;
   watch: Stopwatch;
 };
 /** A minion whose policies could not be activated or removed, and whether to retry without waiting for a change. */
 export type MinionFailure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
 /** Whether each of the per-minion events has any hooks. */
-export type NodeHooks = { ready: boolean; finished: boolean };
+export type NodeHookPresence = { ready: boolean; finished: boolean };
 
 /**
  * Runs `work` on each minion. An unusable folder fails only the minion that it belongs to.
@@ -64,7 +64,7 @@ const FILE_CONCURRENCY = 8;
  */
 export async function activatePolicies(
   allPolicies: readonly NewPolicy[],
-  nodeHooks: NodeHooks,
+  nodeHooks: NodeHookPresence,
   context: ActivationContext,
 ): Promise<readonly MinionFailure[]> {
   const { generation, store, watch } = context;
@@ -117,7 +117,7 @@ export async function activatePolicies(
     return clean;
   });
   if (nodeHooks.finished)
-    for (const { minion } of activated) await runFinishedHooks(generation, minion, context);
+    for (const { minion } of activated) await runNodeFinishedHooks(generation, minion, context);
   return failures;
 }
 
@@ -227,7 +227,7 @@ async function runReadyHooks(
 }
 
 /** The policies are already active, so the results of these hooks are recorded but have no effect. */
-export async function runFinishedHooks(
+export async function runNodeFinishedHooks(
   generation: string,
   minion: AffectedMinionInfo,
   context: Pick<ActivationContext, 'stateDir' | 'store' | 'hooks' | 'watch'>,

@@ -7,7 +7,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
-import { checkPolicyFolders } from './check-folders.ts';
+import { reconcilePolicyFolders } from './check-folders.ts';
 import { getPolicyFolders, readPolicyDigest, swapFolders, writeNextPolicy } from './policy-folders.ts';
 import { serializePolicy } from './policy-text.ts';
 
@@ -45,7 +45,7 @@ test('regenerates only the minions whose folder does not match the recorded dige
   await rm(getFolders('back').current, { recursive: true });
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
-  await checkPolicyFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
+  await reconcilePolicyFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
   const expected = ['back', 'changed', 'gone'];
   const touched = (store.readPending()?.touched ?? []).map((target) =>
     target.kind === 'minion' ? target.id : target.kind,

@@ -3,7 +3,12 @@ import { forEachConcurrently } from '../for-each.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { formatMinionName, parseMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { getPolicyFolders, listMinionFolders, readPolicyDigest, repairFolders } from './policy-folders.ts';
+import {
+  getPolicyFolders,
+  listMinionFolders,
+  readPolicyDigest,
+  repairInterruptedSwap,
+} from './policy-folders.ts';
 
 /** How many folders are checked at once. */
 const CONCURRENCY = 8;
@@ -14,7 +19,7 @@ const LOG_EVERY = 2000;
  * the store. That happens if the power failed before the folder was written to disk, or if someone removed the folder.
  * @throws ColonnadeError `conflict` if another runner is now the leader
  */
-export async function checkPolicyFolders(
+export async function reconcilePolicyFolders(
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
   store: Pick<GenerationStore, 'readAllDigests' | 'forgetDigests'>,
   telemetry: Pick<Telemetry, 'policiesChecked' | 'policiesDiffer' | 'policiesUnusable'>,
@@ -33,7 +38,7 @@ export async function checkPolicyFolders(
     const { master, id } = parseMinionName(name);
     const folders = getPolicyFolders(stateDir, master, id);
     // A folder that cannot be repaired only affects its own minion, which fails in its next generation.
-    await repairFolders(folders).catch((error) => telemetry.policiesUnusable(name, error));
+    await repairInterruptedSwap(folders).catch((error) => telemetry.policiesUnusable(name, error));
     const digest = storedDigests.get(name);
     if (digest !== undefined && digest !== (await readPolicyDigest(folders.current))) mismatched.push(name);
     checked += 1;

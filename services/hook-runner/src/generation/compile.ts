@@ -4,7 +4,7 @@ import {
   type AffectedTarget,
   ColonnadeError,
   type ErrorCode,
-  estateListAffected,
+  estateListAffectedMinions,
   estateTotals,
   LIMITS,
   mergerCompile,
@@ -51,7 +51,7 @@ export async function findTouchedMinions(
     do {
       const cursor = after === undefined ? {} : { after };
       const request = { touched: target, limit: LIMITS.pageRows, ...cursor };
-      const page = await bus.request(estateListAffected, request, startCall(BUDGET_MS));
+      const page = await bus.request(estateListAffectedMinions, request, startCall(BUDGET_MS));
       for (const minion of page.minions) minionsByName.set(formatMinionName(minion), minion);
       after = page.next;
     } while (after !== undefined);

@@ -13,18 +13,18 @@ import { formatMinionName, type MinionName, type PendingChanges } from '../store
 import type { Telemetry } from '../telemetry.ts';
 import type { MinionFailure } from './activate-policies.ts';
 import { compileMinions, fetchEstateTotals, findTouchedMinions } from './compile.ts';
-import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
+import { createGenerationHookRunner, type GenerationHookRunner } from './generation-hooks.ts';
 import {
-  formatNodeIds,
-  getInfoFiles,
+  formatNodeIdsScript,
+  getInfoFilePaths,
   writeFailureMessage,
-  writeNodeIds,
+  writeNodeIdsScript,
   writeUpdatedMinions,
 } from './info-files.ts';
-import { createMinionStep } from './minion-step.ts';
+import { createCompareAndWriteStep } from './minion-step.ts';
 import type { RunningGeneration } from './progress.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';
-import { type MinionReport, reportMinions } from './report-minions.ts';
+import { type GenerationOutcomeReport, reportMinionOutcomes } from './report-minions.ts';
 import { computeRetryDelayMs } from './retry-delays.ts';
 import { createStopwatch, GENERATION_STEPS, type Stopwatch } from './step-times.ts';
 
@@ -56,12 +56,12 @@ export async function runGeneration(
 ): Promise<GenerationRecord> {
   const { store, telemetry } = deps;
   const watch = createStopwatch();
-  const hooks = createGenerationHooks(deps.runner, deps.stop.hooks);
+  const hooks = createGenerationHookRunner(deps.runner, deps.stop.hooks);
   const causes = store.listCauses(pending);
   const progress = { id, pending, causes, watch, minions: 0, done: 0 };
   deps.running?.add(progress);
   using _progressEntry = { [Symbol.dispose]: () => void deps.running?.delete(progress) };
-  const step = createMinionStep(pending.rewrite, config, {
+  const step = createCompareAndWriteStep(pending.rewrite, config, {
     generation: id,
     store,
     hooks,
@@ -86,10 +86,13 @@ export async function runGeneration(
     telemetry.generationStarted(id, pending.touched.length, causes, totals),
   );
   const startResult = await begin().finally(() => logged);
-  const sendReport = (minions: Pick<MinionReport, 'compiled' | 'failed'>, coversAllMinions: boolean) => {
+  const sendReport = (
+    minions: Pick<GenerationOutcomeReport, 'compiled' | 'failed'>,
+    coversAllMinions: boolean,
+  ) => {
     const follows = coversAllMinions ? undefined : store.history(1)[0]?.id;
-    return reportMinions(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch((error) =>
-      telemetry.minionReportFailed(id, error),
+    return reportMinionOutcomes(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch(
+      (error) => telemetry.minionReportFailed(id, error),
     );
   };
   if ('reason' in startResult) {
@@ -174,7 +177,7 @@ function withCompileTiming(bus: GenerationDeps['bus'], watch: Stopwatch): Genera
 type FinishContext = {
   config: HookRunnerConfig;
   deps: GenerationDeps;
-  hooks: GenerationHooks;
+  hooks: GenerationHookRunner;
   watch: Stopwatch;
 };
 
@@ -212,10 +215,10 @@ async function writeInfoFiles(
   updated: readonly AffectedMinionInfo[],
   stateDir: string,
 ): Promise<void> {
-  const files = getInfoFiles(stateDir);
+  const files = getInfoFilePaths(stateDir);
   const servers = updated.filter(isPolicyServer).map(({ id }) => id);
   const nodes = updated.filter((minion) => !isPolicyServer(minion)).map(({ id }) => id);
-  await writeNodeIds(files, formatNodeIds(record.id, servers, nodes));
+  await writeNodeIdsScript(files, formatNodeIdsScript(record.id, servers, nodes));
   await writeUpdatedMinions(files, record.id, record.updated);
   if (record.status === 'failed') await writeFailureMessage(files, record.id, formatFailureMessage(record));
 }
@@ -228,9 +231,9 @@ async function runEndHooks(
   { id, endedAt, status, updated: names }: GenerationRecord,
   updated: readonly AffectedMinionInfo[],
   stateDir: string,
-  hooks: GenerationHooks,
+  hooks: GenerationHookRunner,
 ): Promise<RefreshStatus | undefined> {
-  const files = getInfoFiles(stateDir);
+  const files = getInfoFilePaths(stateDir);
   const common = {
     RUDDER_END_GENERATION_DATETIME: endedAt,
     COLONNADE_NODES_PATH: files.minions,

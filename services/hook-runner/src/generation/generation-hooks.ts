@@ -11,7 +11,7 @@ type VetoReason = string | undefined;
 /** The outcome of the hook that tells Salt to refresh pillars. `off` means that the hook is disabled or missing. */
 type RefreshHookOutcome = 'ran' | 'failed' | 'off';
 
-export type GenerationHooks = {
+export type GenerationHookRunner = {
   /** Runs hooks that apply to the whole generation rather than to one minion. */
   run(
     event: HookEventName,
@@ -36,10 +36,10 @@ export function buildGenerationRunId(generation: string, event: HookEventName): 
 }
 
 /** Runs the hooks for generations. Each run has its own ID, so a hook that has completed in a run is never repeated. */
-export function createGenerationHooks(
+export function createGenerationHookRunner(
   runner: Pick<Runner, 'run' | 'hasHooks'>,
   signal: AbortSignal,
-): GenerationHooks {
+): GenerationHookRunner {
   const runAll = (
     event: HookEventName,
     generation: string,

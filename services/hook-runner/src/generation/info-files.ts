@@ -6,9 +6,9 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 /**
  * The files in Rudder's `policy-generation-info` folder, which tell people and hooks what the latest generations did.
  */
-export type InfoFiles = { nodeIds: string; minions: string; failure: string };
+export type InfoFilePaths = { nodeIds: string; minions: string; failure: string };
 
-export function getInfoFiles(stateDir: string): InfoFiles {
+export function getInfoFilePaths(stateDir: string): InfoFilePaths {
   const folder = path.join(stateDir, 'policy-generation-info');
   return {
     nodeIds: path.join(folder, 'last-updated-nodeids'),
@@ -32,7 +32,7 @@ function quoteForBash(text: string): string {
 }
 
 /** Returns a script that defines three bash arrays when sourced. Policy servers come first. */
-export function formatNodeIds(
+export function formatNodeIdsScript(
   generation: string,
   servers: readonly string[],
   nodes: readonly string[],
@@ -47,7 +47,7 @@ export function formatNodeIds(
   ].join('');
 }
 
-export async function writeNodeIds(files: InfoFiles, text: string): Promise<void> {
+export async function writeNodeIdsScript(files: InfoFilePaths, text: string): Promise<void> {
   await replaceKeepingOld(files.nodeIds, text);
 }
 
@@ -56,7 +56,7 @@ export async function writeNodeIds(files: InfoFiles, text: string): Promise<void
  * `#`.
  */
 export async function writeUpdatedMinions(
-  files: InfoFiles,
+  files: InfoFilePaths,
   generation: string,
   minions: readonly string[],
 ): Promise<void> {
@@ -65,7 +65,7 @@ export async function writeUpdatedMinions(
 }
 
 export async function writeFailureMessage(
-  files: InfoFiles,
+  files: InfoFilePaths,
   generation: string,
   message: string,
 ): Promise<void> {

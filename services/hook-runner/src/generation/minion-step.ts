@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, POLICIES_KEY } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
 import { formatMinionName } from '../store/touches.ts';
@@ -8,13 +8,13 @@ import {
   activatePolicies,
   type MinionFailure,
   type NewPolicy,
-  type NodeHooks,
-  runFinishedHooks,
+  type NodeHookPresence,
+  runNodeFinishedHooks,
 } from './activate-policies.ts';
 import type { CompiledMinion } from './compile.ts';
-import type { GenerationHooks } from './generation-hooks.ts';
+import type { GenerationHookRunner } from './generation-hooks.ts';
 import { serializePolicy } from './policy-text.ts';
-import type { MinionDigest } from './report-minions.ts';
+import type { MinionPolicyDigest } from './report-minions.ts';
 import { GENERATION_STEPS } from './step-times.ts';
 
 /**
@@ -35,13 +35,13 @@ type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTim
  * Creates the step that compares each minion's compiled policies with its active ones, logs how many changed, and
  * writes the changed ones.
  */
-export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
+export function createCompareAndWriteStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;
   const failed: MinionFailure[] = [];
   const { stateDir, compatibility } = config;
   const context = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, context, failed);
-  const digested: MinionDigest[] = [];
+  const digested: MinionPolicyDigest[] = [];
   const buffered: NewPolicy[] = [];
   const counts = { compared: 0, changed: 0, bufferedChars: 0 };
   return {
@@ -50,7 +50,7 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
     /** Runs the hooks that an interrupted generation did not get to. */
     async runPendingHooks(): Promise<void> {
       for (const { minion, generation } of store.listPendingHooks())
-        await runFinishedHooks(generation, minion, context);
+        await runNodeFinishedHooks(generation, minion, context);
     },
     async processBatch(compiled: readonly CompiledMinion[]): Promise<void> {
       failed.push(...compiled.flatMap(toFailures));
@@ -108,7 +108,7 @@ function findChanged(
   compiled: readonly CompiledMinion[],
   rewrite: boolean,
   store: Pick<ActivationContext['store'], 'readDigests'>,
-  digested: MinionDigest[],
+  digested: MinionPolicyDigest[],
 ): readonly NewPolicy[] {
   const storedDigests = store.readDigests(compiled.map(({ minion }) => minion));
   return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
@@ -119,12 +119,12 @@ function findChanged(
     if (!rewrite && storedDigest === digest) return [];
     const isActiveUnknown = !rewrite && storedDigest === undefined;
     const { pillar, sources } = result;
-    const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_KEY);
+    const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_PILLAR_KEY);
     return [{ minion, digest, text, isActiveUnknown, origin: hasOrigin ? { sources } : undefined }];
   });
 }
 
-async function findNodeHooks({ hasHooks }: GenerationHooks): Promise<NodeHooks> {
+async function findNodeHooks({ hasHooks }: GenerationHookRunner): Promise<NodeHookPresence> {
   const [ready, finished] = await Promise.all([
     hasHooks('policy-generation-node-ready'),
     hasHooks('policy-generation-node-finished'),

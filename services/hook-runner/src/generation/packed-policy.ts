@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { type Compatibility, decode, encodeOrdered } from '@colonnade/contracts';
+import { type CompatibilityRelease, decode, encodeOrdered } from '@colonnade/contracts';
 import {
   COLLECTIONS_FILE,
   ORIGIN_FILE,
@@ -36,7 +36,7 @@ export async function packPolicy(folder: string): Promise<Uint8Array | undefined
 export async function unpackPolicy(
   packed: Uint8Array,
   folders: PolicyFolders,
-  compatibility: Compatibility,
+  compatibility: CompatibilityRelease,
 ): Promise<void> {
   const content = inflateRawSync(packed).toString();
   const end = content.indexOf('\n');

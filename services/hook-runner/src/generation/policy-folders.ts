@@ -1,12 +1,12 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  type AcceptedPillar,
-  COLLECTIONS_KEY,
-  type Compatibility,
+  COLLECTIONS_PILLAR_PATH,
+  type CompatibilityRelease,
   decode,
   encodeOrdered,
-  hooksAccepted,
+  type HookAcceptedPillar,
+  hooksGetAcceptedPillar,
 } from '@colonnade/contracts';
 import {
   orderedEntries,
@@ -64,20 +64,20 @@ export function rethrowUnlessMissing(error: NodeJS.ErrnoException): undefined {
 export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {
   const pillar = parseValue(text) as ValueObject;
   if (collections === undefined) return pillar;
-  return toOrderedObject([...orderedEntries(pillar), [COLLECTIONS_KEY, parseValue(collections)]]);
+  return toOrderedObject([...orderedEntries(pillar), [COLLECTIONS_PILLAR_PATH, parseValue(collections)]]);
 }
 
-function buildPolicyFiles(text: string, compatibility: Compatibility): Record<string, string> {
+function buildPolicyFiles(text: string, compatibility: CompatibilityRelease): Record<string, string> {
   if (compatibility !== '0.4') return { [POLICY_FILE]: text };
-  const { [COLLECTIONS_KEY]: collections, ...pillar } = parseValue(text) as ValueObject;
+  const { [COLLECTIONS_PILLAR_PATH]: collections, ...pillar } = parseValue(text) as ValueObject;
   if (collections === undefined) return { [POLICY_FILE]: text };
   return { [POLICY_FILE]: formatPolicy(pillar), [COLLECTIONS_FILE]: `${stringifyOrdered(collections)}\n` };
 }
 
 /** Stored next to the pillar if the minion has rules or its master serves generations. */
 export const ORIGIN_FILE = 'generation.json';
-export const zPolicyOrigin = hooksAccepted.response.omit({ pillar: true });
-export type PolicyOrigin = Omit<AcceptedPillar, 'pillar'>;
+export const zPolicyOrigin = hooksGetAcceptedPillar.response.omit({ pillar: true });
+export type PolicyOrigin = Omit<HookAcceptedPillar, 'pillar'>;
 
 /**
  * Returns the generation that wrote a policy folder and the sources of its secrets, or an empty object if they are not
@@ -109,7 +109,7 @@ export async function writeNextPolicy(
   { next }: PolicyFolders,
   text: string,
   origin?: PolicyOrigin,
-  compatibility?: Compatibility,
+  compatibility?: CompatibilityRelease,
 ): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
   const isCreated = await mkdir(next, { mode: 0o700 }).then(
@@ -130,7 +130,7 @@ export async function writeNextPolicy(
 /**
  * Activates the new policies: the active folder becomes the archive, and the new folder takes its place. A reader sees
  * the old policies, briefly none, or the new ones, but never a partial set. If the process crashes between the two
- * renames, `repairFolders` completes the swap. If the second rename fails, the old policies are restored.
+ * renames, `repairInterruptedSwap` completes the swap. If the second rename fails, the old policies are restored.
  */
 export async function swapFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   // If there are no active policies, the archive may hold the only copy, so keep it.
@@ -171,7 +171,7 @@ export async function purgePlaintextArchive({ archive }: PolicyFolders, text: st
 }
 
 /** Completes an interrupted swap, and discards new policies that were never approved. */
-export async function repairFolders({ current, next, archive }: PolicyFolders): Promise<void> {
+export async function repairInterruptedSwap({ current, next, archive }: PolicyFolders): Promise<void> {
   const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(exists));
   // An archive without active policies means that a swap was interrupted, so the new policies had already been
   // approved.

@@ -3,7 +3,11 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
-import { estateListAffected, estateRecordVerdicts, estateTotals } from '@colonnade/contracts';
+import {
+  estateListAffectedMinions,
+  estateRecordGenerationVerdicts,
+  estateTotals,
+} from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
@@ -15,7 +19,7 @@ import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { viewGenerationDetail, viewRuns } from '../views/history.ts';
 import { type GenerationDeps, runGeneration } from './generate.ts';
-import { getInfoFiles } from './info-files.ts';
+import { getInfoFilePaths } from './info-files.ts';
 
 const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
@@ -49,8 +53,8 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const refreshes: unknown[] = [];
   const request = (async (endpoint: unknown, message: { generation?: string; minions: unknown }) => {
     const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
-    if (endpoint === estateListAffected) return { minions: [minion] };
-    if (endpoint === estateTotals || endpoint === estateRecordVerdicts)
+    if (endpoint === estateListAffectedMinions) return { minions: [minion] };
+    if (endpoint === estateTotals || endpoint === estateRecordGenerationVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
     if (message.generation === undefined)
       return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
@@ -75,7 +79,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
     { id: ID, check_queue: true },
     generations,
   );
-  const message = await readFile(getInfoFiles(dir).failure, 'utf8').catch(() => '');
+  const message = await readFile(getInfoFilePaths(dir).failure, 'utf8').catch(() => '');
   return {
     log,
     isFullyQueued,

@@ -1,17 +1,22 @@
 import type { Bus } from '@colonnade/bus';
-import { estateRecordVerdicts, LIMITS, type MinionVerdict, startCall } from '@colonnade/contracts';
+import {
+  estateRecordGenerationVerdicts,
+  LIMITS,
+  type MinionGenerationVerdict,
+  startCall,
+} from '@colonnade/contracts';
 import { forEachConcurrently } from '../for-each.ts';
 import { formatMinionName, type MinionName } from '../store/touches.ts';
 import { getPolicyFolders, readOrigin } from './policy-folders.ts';
 
 /** A minion whose pillar compiled. `isServed` is true if its master has `serve: generation`. */
-export type MinionDigest = { minion: MinionName; digest: string; clock: number; isServed: boolean };
+export type MinionPolicyDigest = { minion: MinionName; digest: string; clock: number; isServed: boolean };
 
-export type MinionReport = {
+export type GenerationOutcomeReport = {
   generation: string;
   /** The previous generation, unless this one has compiled every minion. */
   follows: string | undefined;
-  compiled: readonly MinionDigest[];
+  compiled: readonly MinionPolicyDigest[];
   failed: readonly MinionName[];
 };
 
@@ -23,22 +28,25 @@ const FILE_CONCURRENCY = 8;
  * the gap and asks for a generation of all minions.
  * @throws ColonnadeError `unavailable`
  */
-export async function reportMinions(
+export async function reportMinionOutcomes(
   bus: Pick<Bus, 'request'>,
   stateDir: string,
-  report: MinionReport,
+  report: GenerationOutcomeReport,
 ): Promise<void> {
   const { generation, follows } = report;
   const allVerdicts = await listVerdicts(stateDir, report);
   for (let offset = 0; offset === 0 || offset < allVerdicts.length; offset += LIMITS.pageRows) {
     const verdicts = allVerdicts.slice(offset, offset + LIMITS.pageRows);
     const end = offset + verdicts.length === allVerdicts.length ? { follows } : undefined;
-    await bus.request(estateRecordVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
+    await bus.request(estateRecordGenerationVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
   }
 }
 
-async function listVerdicts(stateDir: string, { compiled, failed }: MinionReport): Promise<MinionVerdict[]> {
-  const verdicts = new Map<string, MinionVerdict>();
+async function listVerdicts(
+  stateDir: string,
+  { compiled, failed }: GenerationOutcomeReport,
+): Promise<MinionGenerationVerdict[]> {
+  const verdicts = new Map<string, MinionGenerationVerdict>();
   await forEachConcurrently(compiled, FILE_CONCURRENCY, async ({ minion, digest, clock, isServed }) => {
     const { master, id } = minion;
     // Unchanged policies keep the ID of the generation that wrote them, and that is the ID that mergers report.

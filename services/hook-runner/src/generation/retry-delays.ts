@@ -1,4 +1,4 @@
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 
 /**
  * The delay before the next generation. Incoming changes can shorten it from `atMostMs` to `atLeastMs`, but no further.
@@ -9,7 +9,7 @@ export type GenerationBackoff = { atMostMs: number; atLeastMs: number; failures:
 export const INITIAL_RETRY_MS = 5000;
 const MAX_DELAY_MS = 10 * 60 * 1000;
 /** After two or more failures, even a new change must wait this long to trigger a generation. */
-const BACKOFF_AFTER_CHANGE: Backoff = { firstMs: 5000, maxMs: 60_000 };
+const BACKOFF_AFTER_CHANGE: BackoffOptions = { firstMs: 5000, maxMs: 60_000 };
 
 /**
  * Returns the delay after a generation that was vetoed or aborted. The delay grows because the generations themselves

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { type AffectedTarget, ColonnadeError, estateListAffected, estateTotals } from '@colonnade/contracts';
+import {
+  type AffectedTarget,
+  ColonnadeError,
+  estateListAffectedMinions,
+  estateTotals,
+} from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
@@ -50,7 +55,7 @@ async function startWorld(
       estate.whileDebouncing();
       return totals;
     }
-    if (endpoint === estateListAffected) {
+    if (endpoint === estateListAffectedMinions) {
       const id = message.touched?.kind === 'minion' ? message.touched.id : 'a';
       return { minions: [{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] }] };
     }

@@ -1,10 +1,10 @@
 import { isFromFuture, type TraceContext } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { getCurrentTrace, withSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
-import { checkPolicyFolders } from './check-folders.ts';
+import { reconcilePolicyFolders } from './check-folders.ts';
 import { fetchEstateTotals } from './compile.ts';
 import { type GenerationDeps, runGeneration } from './generate.ts';
 import { computeGenerationBackoff, INITIAL_RETRY_MS } from './retry-delays.ts';
@@ -34,7 +34,7 @@ type Retry = { reason: string; failures: number; earliestMs: number; latestMs: n
 
 export function createScheduler(
   config: HookRunnerConfig,
-  deps: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<DateWatch, 'isSetBack'> },
+  deps: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<ExtendedDateGuard, 'isSetBack'> },
   nowMs: () => number = () => performance.now(),
 ): GenerationScheduler {
   const { store, telemetry } = deps;
@@ -59,7 +59,7 @@ export function createScheduler(
   };
   const generateIfDue = async (stop: GenerationDeps['stop']): Promise<NextRound> => {
     if (lastId === undefined) {
-      await checkPolicyFolders(config, store, telemetry, stop.intake);
+      await reconcilePolicyFolders(config, store, telemetry, stop.intake);
       lastId = store.history(1)[0]?.id ?? '';
     }
     if (isFromFuture(Date.parse(lastId)) && !deps.dateGuard?.isSetBack()) {

@@ -2,7 +2,7 @@ import {
   type AffectedTarget,
   type CloudEvent,
   cloudEventType,
-  EVENT_DATA,
+  EVENT_DATA_SCHEMAS,
   parseEnv,
   zAffectedTarget,
   zPillarEventLocation,
@@ -14,12 +14,12 @@ const IMPORTED = cloudEventType('estate.imported');
 const DELETED = cloudEventType('minion.deleted');
 const MOVED = cloudEventType('minion.moved');
 const zPillarData = zPillarEventLocation.omit({ name: true });
-const zMinionData = EVENT_DATA['minion.updated'].pick({ master: true, id: true });
-const zMovedData = EVENT_DATA['minion.moved'].pick({ id: true, from_master: true });
+const zMinionData = EVENT_DATA_SCHEMAS['minion.updated'].pick({ master: true, id: true });
+const zMovedData = EVENT_DATA_SCHEMAS['minion.moved'].pick({ id: true, from_master: true });
 const zNamedData = zPillarEventLocation.pick({ name: true });
-const zCollectionData = EVENT_DATA['collection.updated'].pick({ id: true });
-const zMasterData = EVENT_DATA['master.updated'].pick({ serve: true });
-const zImportData = EVENT_DATA['estate.imported'].pick({ scopes: true });
+const zCollectionData = EVENT_DATA_SCHEMAS['collection.updated'].pick({ id: true });
+const zMasterData = EVENT_DATA_SCHEMAS['master.updated'].pick({ serve: true });
+const zImportData = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true });
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 
 export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
@@ -28,7 +28,7 @@ export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
  * Returns the minions whose policies an event may change. Masters' environments, inventories and task pillars are not
  * part of any policy. An unreadable event touches every minion.
  */
-export function listTouchedByEvent(event: CloudEvent): readonly AffectedTarget[] {
+export function listTargetsTouchedByEvent(event: CloudEvent): readonly AffectedTarget[] {
   try {
     if (event.type === IMPORTED) return listTouchedByScopes(zImportData.parse(event.data).scopes);
     return readTouched(event);

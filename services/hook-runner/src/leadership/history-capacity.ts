@@ -23,7 +23,7 @@ type Stream = {
 };
 
 /** Divides up the space in HOOK_HISTORY. */
-export function createHistoryCapacity(initialMaxBytes: number, stream: Stream) {
+export function createHistoryCapacityManager(initialMaxBytes: number, stream: Stream) {
   let maxBytes = initialMaxBytes;
   /** An upper bound on the stream's size. NATS is queried only when this suggests that the stream may be full. */
   let usedBytes = Number.POSITIVE_INFINITY;

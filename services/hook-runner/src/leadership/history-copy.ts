@@ -12,8 +12,8 @@ import { type HistoryRow, TOMBSTONE_PAYLOAD } from '../store/history-rows.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { HistoryCopyLink } from '../store/shared-policies.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { createHistoryCapacity } from './history-capacity.ts';
-import { type HeldLease, leaseLostError } from './lease.ts';
+import { createHistoryCapacityManager } from './history-capacity.ts';
+import { type HeldLeaderLease, leaseLostError } from './lease.ts';
 
 const ROW_BATCH_SIZE = 256;
 /** A deleted row is replaced by a tombstone, which expires after this many seconds. */
@@ -23,7 +23,7 @@ const HEADER_BYTES = 1024;
 const RELEASE_TIMEOUT_MS = 2000;
 
 /** The leader's copy of its store in HOOK_HISTORY. */
-export type HistoryCopy = AsyncDisposable &
+export type HistoryCopier = AsyncDisposable &
   HistoryCopyLink & {
     /** Makes the release invite a standby to take over at once, instead of waiting for this runner to restart. */
     handOver(): void;
@@ -31,19 +31,19 @@ export type HistoryCopy = AsyncDisposable &
 
 type Failover = 'off' | 'optional' | 'required';
 
-type CopyDeps = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
+type CopyDeps = { bus: Bus; store: RunStore; lease: HeldLeaderLease; telemetry: Telemetry };
 
 /**
  * Keeps renewing the lease and copying changed rows. Disposing of the copy sends the remaining rows and releases the
  * lease.
  * @param options.stopWaiting aborts a pending `flush`
  */
-export function startHistoryCopy(
+export function startHistoryCopier(
   { bus, store, lease, telemetry }: CopyDeps,
   options: { maxBytes: number; failover: Failover; stopWaiting: AbortSignal },
-): HistoryCopy {
+): HistoryCopier {
   const failover = trackFailover({ store, lease, telemetry }, options.failover);
-  const capacity = createHistoryCapacity(options.maxBytes, {
+  const capacity = createHistoryCapacityManager(options.maxBytes, {
     readSize: () => bus.readStreamBounds(HOOK_HISTORY_STREAM),
     async dropHistory(bytes) {
       if (failover.giveUp()) return false;

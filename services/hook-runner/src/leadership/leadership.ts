@@ -13,18 +13,18 @@ import {
   pause,
   waitForAbort,
 } from '@colonnade/service-kit';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import { poll } from '@colonnade/service-kit/retry';
 import type { HookRunnerConfig } from '../config.ts';
 import { readProcessStartTime, terminateProcessGroup } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { HistoryCopy } from './history-copy.ts';
-import { type HeldLease, LEASE_LOST_GRACE_MS } from './lease.ts';
-import { LEASE_POLL_MS, watchReaders } from './readers.ts';
+import type { HistoryCopier } from './history-copy.ts';
+import { type HeldLeaderLease, LEASE_LOST_GRACE_MS } from './lease.ts';
+import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './readers.ts';
 import { waitForLease } from './standby.ts';
-import { sharePolicies, takeOver } from './take-over.ts';
+import { sharePoliciesWithStandbys, takeOver } from './take-over.ts';
 
 /**
  * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
@@ -44,7 +44,7 @@ export type LeadershipDeps = {
   bus: Bus;
   telemetry: Telemetry;
   fitness: Pick<FitnessMonitor, 'isStandingDown' | 'nextChange'>;
-  dateGuard: DateWatch;
+  dateGuard: ExtendedDateGuard;
   readStandbyVitals(): Promise<ServiceVitals>;
   /** Reports whether this runner leads or could take over now. */
   setCanLead(canLead: boolean): void;
@@ -71,7 +71,7 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
   using _resetCanLead = { [Symbol.dispose]: () => setCanLead(false) };
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.waitingForLock(lockFile));
   if (lock === undefined) return;
-  let lease: HeldLease | undefined;
+  let lease: HeldLeaderLease | undefined;
   using leadership = openLeadership(
     path.join(config.stateDir, 'hooks.sqlite'),
     lock,
@@ -83,7 +83,7 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
   const stopWaiting = AbortSignal.any([signal, leadership.lost]);
   await terminateOrphans(store, config.graceMs, telemetry);
   await using leaseResources = new AsyncDisposableStack();
-  let copy: HistoryCopy | undefined;
+  let copy: HistoryCopier | undefined;
   if (config.historyCopy) {
     const claim = await waitForLease(
       { ...deps, store, lock: buildLockName(lockFile), onPoll: setCanLead },
@@ -93,7 +93,7 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
     lease = leaseResources.use(claim.lease);
     copy = leaseResources.use(await takeOver({ ...deps, store }, claim, deps.stopHooks));
     leaseResources.use(killHooksOnLeaseLoss(lease, leadership, telemetry));
-    await sharePolicies({ ...deps, store }, claim);
+    await sharePoliciesWithStandbys({ ...deps, store }, claim);
   } else {
     await waitForOtherReaders(deps, stopWaiting);
     if (stopWaiting.aborted) return;
@@ -114,7 +114,7 @@ export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal)
  * and therefore no lease.
  */
 async function waitForOtherReaders({ bus, telemetry }: LeadershipDeps, signal: AbortSignal): Promise<void> {
-  const readers = watchReaders(bus);
+  const readers = createLeaselessRunnerDetector(bus);
   for (let isLogged = false; !signal.aborted; isLogged = true) {
     if ((await readers.poll().catch(() => 'none')) === 'none') return;
     if (!isLogged) telemetry.followingLeader('unknown');
@@ -137,7 +137,7 @@ function buildLockName(file: string): string {
 function openLeadership(
   file: string,
   lock: FileLock,
-  dateGuard: DateWatch,
+  dateGuard: ExtendedDateGuard,
   isLeased: () => boolean,
 ): Disposable & RunnerLeadership & Pick<LockMonitor, 'giveUp'> {
   let currentMonitor: LockMonitor | undefined;
@@ -164,7 +164,7 @@ function openLeadership(
  * whatever their grace period.
  */
 function killHooksOnLeaseLoss(
-  lease: HeldLease,
+  lease: HeldLeaderLease,
   leadership: RunnerLeadership & Pick<LockMonitor, 'giveUp'>,
   telemetry: Telemetry,
 ): Disposable {

@@ -54,7 +54,7 @@ export async function readLease(bus: Bus): Promise<ObservedLease | undefined> {
  * A lease that this process holds. Writes through it must not overlap, and throw a ColonnadeError unless NATS confirms
  * them.
  */
-export type HeldLease = Disposable & {
+export type HeldLeaderLease = Disposable & {
   term: string;
   /** The stream sequence of the claim. Everything that earlier leaders stored comes before it. */
   claimSeq: number;
@@ -77,13 +77,13 @@ export async function claimLease(
   bus: Bus,
   claim: LeaseRecord,
   afterSeq: number,
-): Promise<HeldLease | undefined> {
+): Promise<HeldLeaderLease | undefined> {
   const sentMs = performance.now();
   const seq = await bus.appendEntry(HOOK_LEASE_SUBJECT, encode(zLease, claim), afterSeq);
   return seq === undefined ? undefined : holdLease(bus, claim, seq, sentMs);
 }
 
-function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: number): HeldLease {
+function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: number): HeldLeaderLease {
   const lost = new AbortController();
   let record = claim;
   let stored = claim;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { watchReaders } from './readers.ts';
+import { createLeaselessRunnerDetector } from './readers.ts';
 
 /** @param polls one character per poll: `r` finds a reader, `-` finds none, and `!` gets no response from NATS */
 async function runPolls(polls: string) {
   let currentPoll = '';
-  const readers = watchReaders({
+  const readers = createLeaselessRunnerDetector({
     countPulls: async () =>
       currentPoll === '!' ? Promise.reject(new Error('no NATS')) : Number(currentPoll === 'r'),
   });

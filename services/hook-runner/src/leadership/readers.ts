@@ -10,19 +10,19 @@ const MAX_POLLS = TAKEOVER_MS / LEASE_POLL_MS;
  * `lately` means that no runner is consuming events right now, but it is too early to conclude that the last one is
  * gone.
  */
-export type ReaderPresence = 'now' | 'lately' | 'none';
+export type LeaselessRunnerPresence = 'now' | 'lately' | 'none';
 
 /**
  * Detects runners that consume events without holding a lease: earlier releases, and runners with the history copy
  * turned off. Such a runner has no open pull between batches or while it reconnects, so one missed poll proves nothing.
  * The longer it was seen, the longer it must be missing to count as gone, up to TAKEOVER_MS.
  */
-export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
+export function createLeaselessRunnerDetector(bus: Pick<Bus, 'countPulls'>) {
   let sightings = 0;
   let misses = 0;
   return {
     /** @throws ColonnadeError if NATS does not respond and no reader has been seen yet */
-    async poll(): Promise<ReaderPresence> {
+    async poll(): Promise<LeaselessRunnerPresence> {
       try {
         const pulls = await Promise.all([hooksConsumer, affectedMinionsConsumer].map(bus.countPulls));
         if (pulls.some((count) => count > 0)) {

@@ -6,8 +6,8 @@ import { type NextRound, startJob } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from '../config.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { claimLease, type HeldLease, type ObservedLease, readLease, TAKEOVER_MS } from './lease.ts';
-import { LEASE_POLL_MS, watchReaders } from './readers.ts';
+import { claimLease, type HeldLeaderLease, type ObservedLease, readLease, TAKEOVER_MS } from './lease.ts';
+import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './readers.ts';
 import { createHistoryReplica, type HistoryReplica } from './replica.ts';
 
 /** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */
@@ -29,7 +29,7 @@ export type StandbyDeps = {
 };
 
 export type LeaseClaim = {
-  lease: HeldLease;
+  lease: HeldLeaderLease;
   folder: string;
   /** Whether the stream already has the policies. */
   hasPolicies: boolean;
@@ -73,7 +73,7 @@ function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
   const { config, bus, store, telemetry, lock } = deps;
   const replica = createHistoryReplica(bus, store, config);
   const watch = createLeaseWatch(lock);
-  const readers = watchReaders(bus);
+  const readers = createLeaselessRunnerDetector(bus);
   const isStandby = config.failover === 'standby';
   let loggedLeader: string | undefined;
   const logLeader = (leader: string) => {

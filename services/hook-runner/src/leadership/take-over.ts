@@ -1,15 +1,15 @@
 import type { Bus } from '@colonnade/bus';
 import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { HookRunnerConfig } from '../config.ts';
 import { forEachConcurrently } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
-import { getPolicyFolders, listMinionFolders, repairFolders } from '../generation/policy-folders.ts';
+import { getPolicyFolders, listMinionFolders, repairInterruptedSwap } from '../generation/policy-folders.ts';
 import { queueRefresh } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
 import { formatMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type HistoryCopy, staleReadError, startHistoryCopy, trackChanges } from './history-copy.ts';
+import { type HistoryCopier, staleReadError, startHistoryCopier, trackChanges } from './history-copy.ts';
 import type { LeaseClaim } from './standby.ts';
 
 const FOLDER_CONCURRENCY = 8;
@@ -18,7 +18,7 @@ type Deps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'isFailoverOptional' | 'refreshKeepMs'>;
   bus: Bus;
   store: RunStore;
-  dateGuard: DateWatch;
+  dateGuard: ExtendedDateGuard;
   telemetry: Telemetry;
 };
 
@@ -30,7 +30,7 @@ export async function takeOver(
   deps: Deps,
   claim: LeaseClaim,
   stopWaiting: AbortSignal,
-): Promise<HistoryCopy> {
+): Promise<HistoryCopier> {
   const { config, bus, store } = deps;
   const { lease, replica } = claim;
   const { maxBytes, messages } = await bus.readStreamBounds(HOOK_HISTORY_STREAM);
@@ -46,7 +46,7 @@ export async function takeOver(
   await trackChanges({ ...deps, lease });
   const failoverMode = config.isFailoverOptional ? 'optional' : 'required';
   const failover = config.failover === undefined ? 'off' : failoverMode;
-  const copy = startHistoryCopy({ ...deps, lease }, { maxBytes, failover, stopWaiting });
+  const copy = startHistoryCopier({ ...deps, lease }, { maxBytes, failover, stopWaiting });
   store.attach(copy);
   return copy;
 }
@@ -55,7 +55,10 @@ export async function takeOver(
  * Shares the active policies through the stream if failover is configured, and withdraws them otherwise. Standbys take
  * over only when the lease says that the stream has the policies.
  */
-export async function sharePolicies({ config, store, telemetry }: Deps, claim: LeaseClaim): Promise<void> {
+export async function sharePoliciesWithStandbys(
+  { config, store, telemetry }: Deps,
+  claim: LeaseClaim,
+): Promise<void> {
   if (claim.hasPolicies) return;
   const { shared } = store.generations;
   shared.restart();
@@ -65,7 +68,7 @@ export async function sharePolicies({ config, store, telemetry }: Deps, claim: L
   await forEachConcurrently(await listMinionFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
     if (!shared.isEnabled()) return;
     const folders = getPolicyFolders(config.stateDir, minion.master, minion.id);
-    const packed = await repairFolders(folders)
+    const packed = await repairInterruptedSwap(folders)
       .then(() => packPolicy(folders.current))
       .catch((error) => {
         unreadableCount += 1;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readDeclaredEvents } from './event-filter.ts';
-import { splitHead } from './timeouts.ts';
+import { splitHookHeaderLines } from './timeouts.ts';
 
 const read = (text: string, folder = 'external-event') =>
-  readDeclaredEvents(splitHead(Buffer.from(text)), folder);
+  readDeclaredEvents(splitHookHeaderLines(Buffer.from(text)), folder);
 
 test('reads patterns from several comments, with a BOM, CRLF or quotes', () => {
   const { events } = read('\uFEFF# HOOK_EVENTS=a:b, c:*\r\n// HOOK_EVENTS = "*:d.* e:f"\r\n');

@@ -1,4 +1,4 @@
-import { type EventName, matchesEvent, zEventPattern } from '@colonnade/contracts';
+import { type EventServiceAndType, matchesEvent, zEventPattern } from '@colonnade/contracts';
 
 /** The patterns in a hook's header. A hook without any runs for every event. */
 export type DeclaredEvents = { events?: readonly string[]; faults: readonly string[] };
@@ -34,7 +34,7 @@ export function readDeclaredEvents(
     : ignore('write each event as SERVICE:TYPE, such as shop:order.* or *:paid');
 }
 
-export function wantsEvent({ events }: DeclaredEvents, name: EventName): boolean {
+export function wantsEvent({ events }: DeclaredEvents, name: EventServiceAndType): boolean {
   return events?.some((pattern) => matchesEvent(pattern, name)) ?? true;
 }
 

@@ -1,6 +1,6 @@
 import type { HookTimeouts } from './timeouts.ts';
 
-export type HookEvent = {
+export type HookEventDefinition = {
   /** When the hooks run. This completes the sentence "These hooks run ...". */
   when: string;
   /** The environment variables that the hooks receive, with their descriptions. */
@@ -73,9 +73,9 @@ const NATIVE_EVENT_VARS = {
 
 function defineEvent(
   when: string,
-  parameters: HookEvent['parameters'],
-  overrides: Partial<HookEvent> = {},
-): HookEvent {
+  parameters: HookEventDefinition['parameters'],
+  overrides: Partial<HookEventDefinition> = {},
+): HookEventDefinition {
   return { when, parameters, timeouts: DEFAULT_TIMEOUTS, veto: false, ...overrides };
 }
 
@@ -178,7 +178,7 @@ export const HOOK_EVENTS = {
   'tls-rotated': defineEvent('after TLS certificates are rotated, or a rotation fails', NATIVE_EVENT_VARS),
   'external-event': defineEvent('after an outside service publishes an event', EXTERNAL_EVENT_VARS),
   'audit-alert': defineEvent('after the audit log raises an alert', NATIVE_EVENT_VARS),
-} satisfies Readonly<Record<string, HookEvent>>;
+} satisfies Readonly<Record<string, HookEventDefinition>>;
 
 export type HookEventName = keyof typeof HOOK_EVENTS;
 export const HOOK_EVENT_NAMES = Object.keys(HOOK_EVENTS) as HookEventName[];

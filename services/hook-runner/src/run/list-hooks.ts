@@ -4,7 +4,12 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type DeclaredEvents, readDeclaredEvents } from './event-filter.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './hook-events.ts';
-import { type DeclaredTimeouts, HEAD_BYTES, readDeclaredTimeouts, splitHead } from './timeouts.ts';
+import {
+  type DeclaredTimeouts,
+  HOOK_HEADER_BYTES,
+  readDeclaredTimeouts,
+  splitHookHeaderLines,
+} from './timeouts.ts';
 
 /**
  * Suffixes of files that editors, package managers and people leave next to hooks. This is Rudder's list, plus the
@@ -157,10 +162,10 @@ function findPermissionProblem(label: string, { mode, uid }: Stats): string | un
 async function readDeclarations(file: Buffer, folder: string): Promise<Hook['declared']> {
   try {
     await using handle = await open(file, 'r');
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(HOOK_HEADER_BYTES), 0, HOOK_HEADER_BYTES, 0);
     const head = buffer.subarray(0, bytesRead);
     const timeouts = readDeclaredTimeouts(head);
-    const events = readDeclaredEvents(splitHead(head), path.basename(folder));
+    const events = readDeclaredEvents(splitHookHeaderLines(head), path.basename(folder));
     return { ...timeouts, ...events, faults: [...timeouts.faults, ...events.faults] };
   } catch {
     return { faults: ['its timeouts cannot be read'] };

@@ -8,7 +8,10 @@ const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
  * Picks the ignored entries that were probably meant to run: programs without their execute bit, and links to nothing.
  * Notes, data and the empty file that turns off a built-in hook are left out.
  */
-export async function findSkippedHooks(folder: string, ignored: readonly IgnoredFile[]): Promise<string[]> {
+export async function findAccidentallySkippedHooks(
+  folder: string,
+  ignored: readonly IgnoredFile[],
+): Promise<string[]> {
   const skipped = await Promise.all(
     ignored.map(async ({ name, why }) => {
       if (why === 'suffix' || name.startsWith('.')) return [];

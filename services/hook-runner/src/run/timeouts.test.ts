@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DeclaredTimeouts, HEAD_BYTES, readDeclaredTimeouts } from './timeouts.ts';
+import { type DeclaredTimeouts, HOOK_HEADER_BYTES, readDeclaredTimeouts } from './timeouts.ts';
 
-const read = (text: string) => readDeclaredTimeouts(Buffer.from(text).subarray(0, HEAD_BYTES));
+const read = (text: string) => readDeclaredTimeouts(Buffer.from(text).subarray(0, HOOK_HEADER_BYTES));
 const none: DeclaredTimeouts = { faults: [] };
 /** Returns a comment line of `length` characters, including the newline. */
 const filler = (length: number, character = 'x') => `# ${character.repeat(length - 3)}\n`;

@@ -38,7 +38,7 @@ const LINE_END = /\r\n|\n|\r/u;
 /** Directives must appear in the first 1000 characters. */
 const HEAD_CHARACTERS = 1000;
 /** A UTF-8 character takes at most four bytes. The extra byte shows whether the file continues. */
-export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
+export const HOOK_HEADER_BYTES = HEAD_CHARACTERS * 4 + 1;
 
 /**
  * Reads `HOOK_WARN_TIMEOUT` and `HOOK_KILL_TIMEOUT` from up to HEAD_BYTES bytes at the start of a hook. Only the end of
@@ -46,7 +46,7 @@ export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
  * wins. A line that extends past the limit is ignored.
  */
 export function readDeclaredTimeouts(head: Uint8Array): DeclaredTimeouts {
-  const { lines } = splitHead(head);
+  const { lines } = splitHookHeaderLines(head);
   const problems: string[] = [];
   const warnMs = findDirective('HOOK_WARN_TIMEOUT', lines, problems);
   const killMs = findDirective('HOOK_KILL_TIMEOUT', lines, problems);
@@ -58,7 +58,7 @@ export function readDeclaredTimeouts(head: Uint8Array): DeclaredTimeouts {
 }
 
 /** Splits the start of a hook into the whole lines that can hold directives, and those that end past the limit. */
-export function splitHead(head: Uint8Array): { lines: string[]; laterLines: string[] } {
+export function splitHookHeaderLines(head: Uint8Array): { lines: string[]; laterLines: string[] } {
   const text = new TextDecoder().decode(head);
   const characters = [...text].slice(0, HEAD_CHARACTERS).join('');
   const lines = characters.split(LINE_END);

@@ -9,9 +9,13 @@ import { buildEmptyOutcome, resolveTimeouts } from '../run/run-hooks.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { RunnerMessage } from './messages.ts';
 
-export const SHARED_EVENT = 'external-event';
+export const STANDBY_ELIGIBLE_EVENT = 'external-event';
 /** The only variables that a message may set, so that it cannot change PATH, for example. */
-const ALLOWED_VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters), 'TRACEPARENT', 'TRACESTATE'];
+const ALLOWED_VARIABLES = [
+  ...Object.keys(HOOK_EVENTS[STANDBY_ELIGIBLE_EVENT].parameters),
+  'TRACEPARENT',
+  'TRACESTATE',
+];
 /** The history shows only the end of a hook's output. The standby logs all of it. */
 const MAX_REPORTED_CHARS = 8192;
 
@@ -93,14 +97,14 @@ async function execute(
   variables: Record<string, string>,
   signal: AbortSignal,
 ): Promise<HookOutcome> {
-  using listener = telemetry.createRunListener(SHARED_EVENT, run);
+  using listener = telemetry.createRunListener(STANDBY_ELIGIBLE_EVENT, run);
   if (hook.unsafe !== undefined) listener.onUnsafe(hook.name, hook.unsafe);
   const allowed = Object.entries(variables).filter(([name]) => ALLOWED_VARIABLES.includes(name));
   const command = {
     file: hook.file,
     folder: path.dirname(hook.file),
     env: buildEnvironment(Object.fromEntries(allowed), env, config.allowedEnv),
-    timeouts: resolveTimeouts(hook, HOOK_EVENTS[SHARED_EVENT].timeouts),
+    timeouts: resolveTimeouts(hook, HOOK_EVENTS[STANDBY_ELIGIBLE_EVENT].timeouts),
     // The hook must be gone before a leader that has lost touch starts its subject's next one.
     graceMs: Math.min(config.graceMs, LEASE_LOST_GRACE_MS),
     captureBytes: config.outputBytes,

@@ -1,13 +1,13 @@
 import { LEASE_HOLD_MS, type ObservedLease } from '../leadership/lease.ts';
 
-export type TermWatch = Disposable & {
+export type LeaderTermWatch = Disposable & {
   recordLease(lease: ObservedLease | undefined): void;
   /** Returns the leader's term, unless its lease may have run out. */
   current(): string | undefined;
 };
 
 /** Follows the lease, and calls `onEnd` when the leader changes or stops renewing it. */
-export function followTerm(onEnd: () => void): TermWatch {
+export function followLeaderTerm(onEnd: () => void): LeaderTermWatch {
   let newest: { term: string; seq: number; atMs: number } | undefined;
   const expiry = setTimeout(onEnd, LEASE_HOLD_MS);
   const current = () => (newest && performance.now() - newest.atMs < LEASE_HOLD_MS ? newest.term : undefined);

@@ -6,8 +6,13 @@ import type { Bus } from '@colonnade/bus';
 import type { HookRunnerConfig } from '../config.ts';
 import { readLease } from '../leadership/lease.ts';
 import { type Hook, listHooks } from '../run/list-hooks.ts';
-import { type AssignedHook, type AssignedHookDeps, acceptHook, SHARED_EVENT } from './assigned-hook.ts';
-import { followTerm } from './follow-term.ts';
+import {
+  type AssignedHook,
+  type AssignedHookDeps,
+  acceptHook,
+  STANDBY_ELIGIBLE_EVENT,
+} from './assigned-hook.ts';
+import { followLeaderTerm } from './follow-term.ts';
 import { createHookDigestReader, type HookDigestReader } from './hook-digests.ts';
 import { type Mailbox, openMailbox, type RunnerMessage } from './messages.ts';
 
@@ -50,7 +55,7 @@ export function openStandbyWorker(deps: Deps): StandbyWorker {
     else if (message.kind !== 'offer') assigned.get(message.job)?.receive(message);
   };
   const resources = new DisposableStack();
-  const term = resources.use(followTerm(stopAll));
+  const term = resources.use(followLeaderTerm(stopAll));
   const mailbox: Mailbox = resources.use(openMailbox(deps, randomUUID(), receive));
   resources.use(addAbortListener(deps.stopHooks, stopAll));
   const sendOffer = (): void => {
@@ -78,7 +83,10 @@ async function findIdenticalHook(
   readDigest: HookDigestReader,
   request: ReserveMessage,
 ): Promise<Hook | undefined> {
-  const { hooks } = await listHooks(path.join(config.hooksDir, SHARED_EVENT), config.ignoredSuffixes);
+  const { hooks } = await listHooks(
+    path.join(config.hooksDir, STANDBY_ELIGIBLE_EVENT),
+    config.ignoredSuffixes,
+  );
   const hook = hooks.find(({ name }) => name === request.hook);
   if (hook !== undefined && (await readDigest(hook.file)) === request.digest) return hook;
   telemetry.hookDiffers(request.hook);

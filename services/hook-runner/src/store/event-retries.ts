@@ -10,7 +10,7 @@ export type FailedEvent = {
   trace?: TraceContext | undefined;
 };
 
-export type WaitingEvent = FailedEvent & {
+export type EventAwaitingRetry = FailedEvent & {
   /** How many times the hooks have failed. */
   tries: number;
   /** The time since the first failure. */
@@ -20,14 +20,14 @@ export type WaitingEvent = FailedEvent & {
 };
 
 /** The retry queue. Keeping failed events here instead of in the stream lets later events go ahead of them. */
-export type EventRetries = {
+export type EventRetryQueue = {
   /**
    * Records a first failure. An event that is already queued is left unchanged.
    * @throws ColonnadeError `unavailable` if the queue is full
    */
   add(failed: FailedEvent, delayMs: number): void;
   /** Returns the events that are due, most overdue first. */
-  listDue(limit: number): readonly WaitingEvent[];
+  listDue(limit: number): readonly EventAwaitingRetry[];
   /** Schedules the next attempt in `delayMs` milliseconds. */
   postpone(run: string, tries: number, delayMs: number): void;
   /** Makes the event due immediately at an admin's request, and resets its backoff. */
@@ -52,7 +52,11 @@ const MAX_WAITING = 10_000;
 /** The `due_ms` of an abandoned event. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 
-export function createEventRetries(db: Database, write: FencedWrite, nowMs: () => number): EventRetries {
+export function createEventRetryQueue(
+  db: Database,
+  write: FencedWrite,
+  nowMs: () => number,
+): EventRetryQueue {
   const countDue = (operator: '<' | '=') =>
     db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${operator} ?`, NEVER)?.n ?? 0;
   return {
@@ -85,7 +89,7 @@ export function createEventRetries(db: Database, write: FencedWrite, nowMs: () =
       }),
     listDue: (limit) =>
       db
-        .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
+        .all<Omit<EventAwaitingRetry, 'trace'> & StoredTrace>(
           `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
            WHERE ${IS_DUE_SQL} AND due_ms < ${NEVER} ORDER BY due_ms, rowid LIMIT ?2`,
           nowMs(),

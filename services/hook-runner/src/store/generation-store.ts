@@ -2,16 +2,16 @@ import { hash } from 'node:crypto';
 import type { AffectedMinionInfo } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Database, FencedWrite } from './database.ts';
-import type { SharedPolicies } from './shared-policies.ts';
+import type { FailoverPolicyStore } from './shared-policies.ts';
 import {
-  createTouchStore,
-  dedupeTouches,
+  createTouchedTargetStore,
+  dedupeTouchedTargets,
   formatMinionName,
   type MinionName,
   type PendingChanges,
   parseMinionName,
-  type Touch,
-  toMinionTouch,
+  type TouchedTarget,
+  toMinionTarget,
 } from './touches.ts';
 
 export type GenerationRecord = {
@@ -48,12 +48,12 @@ export type SwappedPolicy = { minion: AffectedMinionInfo; digest: string };
 
 /** Tracks pending changes, past generations and active policies. Every write checks the leader's fence. */
 export type GenerationStore = {
-  shared: SharedPolicies;
+  shared: FailoverPolicyStore;
   /**
    * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
    * for the disk.
    */
-  touch(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
+  touch(touched: readonly TouchedTarget[], options?: { rewrite?: boolean; gone?: boolean }): void;
   readPending(): PendingChanges | undefined;
   /** Returns the ten most recent causes. If several changes touch the same minions, only the last one is kept. */
   listCauses(pending: PendingChanges): string[];
@@ -123,15 +123,15 @@ export function createGenerationStore(
   db: Database,
   write: FencedWrite,
   nowMs: () => number,
-  shared: SharedPolicies,
+  shared: FailoverPolicyStore,
   dateGuard: DateGuard,
 ): GenerationStore {
-  const touches = createTouchStore(db, nowMs);
+  const touches = createTouchedTargetStore(db, nowMs);
   return {
     shared,
     touch: (touched, options) =>
       write(() => {
-        for (const touch of dedupeTouches(touched)) touches.add(touch, options);
+        for (const touch of dedupeTouchedTargets(touched)) touches.add(touch, options);
       }),
     readPending: touches.readPending,
     dueInMs: touches.dueInMs,
@@ -142,7 +142,7 @@ export function createGenerationStore(
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
-        for (const minion of minions) touches.add(toMinionTouch(minion));
+        for (const minion of minions) touches.add(toMinionTarget(minion));
       }),
     end: (record, pending, checked, retries) =>
       write(() => {
@@ -156,7 +156,7 @@ export function createGenerationStore(
         shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? checked : undefined);
         db.run('DELETE FROM swapped');
         for (const { minion, delayMs, ...options } of retries)
-          touches.add(toMinionTouch(minion), { ...options, delayMs });
+          touches.add(toMinionTarget(minion), { ...options, delayMs });
       }),
     ...createRecordQueries(db),
     recordRefresh: (generation, outcome, minions) =>
@@ -256,7 +256,7 @@ function dropDigests(db: Database, minions: readonly MinionName[]): void {
 function createPolicyMethods(
   db: Database,
   write: FencedWrite,
-  shared: SharedPolicies,
+  shared: FailoverPolicyStore,
 ): Pick<GenerationStore, PolicyMethod> {
   const selectSwapped = (where: string) =>
     db

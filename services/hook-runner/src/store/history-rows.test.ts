@@ -3,13 +3,13 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { openDatabase } from './database.ts';
-import { createHistoryRows } from './history-rows.ts';
+import { createHistoryReplicationStore } from './history-rows.ts';
 
 test('rows count as sent even if a full disk keeps them from being marked, and no later row is skipped', async () => {
   await using dir = await tempDir('history-rows');
   using db = openDatabase(path.join(dir.path, 'runs.db'));
   let isFull = false;
-  const rows = createHistoryRows(db, (work) => {
+  const rows = createHistoryReplicationStore(db, (work) => {
     if (isFull) throw new Error('the disk is full');
     db.transaction(work);
   });

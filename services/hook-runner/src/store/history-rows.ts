@@ -30,13 +30,14 @@ export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
  * replicas.
  */
 const HISTORY_TABLES = ['runs', 'results', 'generations', 'refreshes', 'retries'];
-export const CREATE_UNCOPIED_SQL = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
+export const CREATE_UNCOPIED_TABLE_SQL =
+  'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
 
 /** The payload of a deleted row. */
 export const TOMBSTONE_PAYLOAD = Buffer.from('deleted');
 
 export type HistoryRow = { table: string; id: number; payload: Uint8Array };
-export type HistoryRows = ReturnType<typeof createHistoryRows>;
+export type HistoryReplicationStore = ReturnType<typeof createHistoryReplicationStore>;
 
 type ChangeRow = { place: number; name: string; id: number };
 
@@ -44,7 +45,7 @@ type ChangeRow = { place: number; name: string; id: number };
  * Gives row-level access to the history so that it can be copied. Each change is logged in the `uncopied` table, in the
  * same transaction.
  */
-export function createHistoryRows(db: Database, write: FencedWrite) {
+export function createHistoryReplicationStore(db: Database, write: FencedWrite) {
   let sentCount = 0;
   /** The changes up to this row ID have been sent, but a full disk has kept them from being deleted. */
   let sentRowId = 0;
@@ -202,7 +203,7 @@ async function mergeCopy(
   db.run('PRAGMA foreign_keys = ON');
   write(() => {
     db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');
-    db.run(CREATE_UNCOPIED_SQL);
+    db.run(CREATE_UNCOPIED_TABLE_SQL);
     for (const table of nonEmptyTables) db.run(`INSERT INTO uncopied SELECT '${table}', rowid FROM ${table}`);
   });
 }

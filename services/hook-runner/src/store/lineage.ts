@@ -1,15 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import type { Database, FencedWrite } from './database.ts';
-import { COPIED_TABLES, CREATE_UNCOPIED_SQL } from './history-rows.ts';
-import { createTouchStore } from './touches.ts';
+import { COPIED_TABLES, CREATE_UNCOPIED_TABLE_SQL } from './history-rows.ts';
+import { createTouchedTargetStore } from './touches.ts';
 
 const LOCAL_TABLES = ['touches', 'policies', 'swapped', 'lost', 'inherited'];
 
 /** Tracks whether this database is the original that the lease names, or a replica. */
-export type Lineage = ReturnType<typeof createLineage>;
+export type ReplicaLineageStore = ReturnType<typeof createReplicaLineageStore>;
 
 /** @param fence the fence number that this process got when it opened the database */
-export function createLineage(db: Database, write: FencedWrite, fence: number) {
+export function createReplicaLineageStore(db: Database, write: FencedWrite, fence: number) {
   const read = () => {
     const row = db.get<{ folder: string | null; has_led_alone: number }>('SELECT * FROM lineage');
     return { folder: row?.folder ?? '', hasLedAlone: row?.has_led_alone === 1 };
@@ -37,7 +37,7 @@ export function createLineage(db: Database, write: FencedWrite, fence: number) {
         db.run('UPDATE lineage SET folder = NULL, has_led_alone = 0');
         db.run('DROP TABLE IF EXISTS uncopied');
         for (const table of [...COPIED_TABLES, ...LOCAL_TABLES]) db.run(`DELETE FROM ${table}`);
-        createTouchStore(db, Date.now).add({ kind: 'all', cause: 'a new state folder' });
+        createTouchedTargetStore(db, Date.now).add({ kind: 'all', cause: 'a new state folder' });
       }),
     /** Promotes this replica to the original. It must already have caught up with the stream. */
     promote: (folder: string) =>
@@ -45,7 +45,7 @@ export function createLineage(db: Database, write: FencedWrite, fence: number) {
         db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');
         db.run('DELETE FROM unpublished WHERE generation NOT IN (SELECT id FROM generations)');
         db.run('INSERT INTO inherited SELECT minion, digest FROM reported');
-        db.run(CREATE_UNCOPIED_SQL);
+        db.run(CREATE_UNCOPIED_TABLE_SQL);
         db.run('UPDATE lineage SET folder = ?', folder);
       }),
   };

@@ -9,11 +9,11 @@ import {
   type RunResult,
 } from '../run/run-hooks.ts';
 import { type Database, type FencedWrite, openDatabase } from './database.ts';
-import { createEventRetries, type EventRetries } from './event-retries.ts';
+import { createEventRetryQueue, type EventRetryQueue } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
-import { createHistoryRows, type HistoryRows } from './history-rows.ts';
-import { createLineage, type Lineage } from './lineage.ts';
-import { createSharedPolicies, type HistoryCopyLink } from './shared-policies.ts';
+import { createHistoryReplicationStore, type HistoryReplicationStore } from './history-rows.ts';
+import { createReplicaLineageStore, type ReplicaLineageStore } from './lineage.ts';
+import { createFailoverPolicyStore, type HistoryCopyLink } from './shared-policies.ts';
 
 export type RunIdentity = { id: string; event: string; subject: string; eventId?: string | undefined };
 
@@ -54,9 +54,9 @@ const DECISIVE_RUN_SQL = `
 /** Stores past and current runs. Only the leader can write: once another runner takes over, every write is rejected. */
 export type RunStore = Disposable & {
   generations: GenerationStore;
-  retries: EventRetries;
-  rows: HistoryRows;
-  lineage: Lineage;
+  retries: EventRetryQueue;
+  rows: HistoryReplicationStore;
+  lineage: ReplicaLineageStore;
   /** Connects the store to its copy in NATS. */
   attach(link: HistoryCopyLink): void;
   /**
@@ -124,7 +124,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   let link: HistoryCopyLink | undefined;
   /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
   const healthyEvents = new Set<string>();
-  const shared = createSharedPolicies(db, write, () => link);
+  const shared = createFailoverPolicyStore(db, write, () => link);
   const insertRun = ({ id, event, subject, eventId }: RunIdentity) =>
     db.run(
       'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
@@ -177,9 +177,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   });
   return {
     generations: createGenerationStore(db, write, nowMs, shared, dateGuard),
-    retries: createEventRetries(db, write, nowMs),
-    rows: createHistoryRows(db, write),
-    lineage: createLineage(db, write, fence ?? 0),
+    retries: createEventRetryQueue(db, write, nowMs),
+    rows: createHistoryReplicationStore(db, write),
+    lineage: createReplicaLineageStore(db, write, fence ?? 0),
     attach(newLink) {
       link = newLink;
     },

@@ -24,12 +24,12 @@ export type AcceptedPolicy = { minion: MinionName; packed: Uint8Array | undefine
  * The data that a standby cannot recompute: the policies that hooks accepted, and the digests that generations
  * reported.
  */
-export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
+export type FailoverPolicyStore = ReturnType<typeof createFailoverPolicyStore>;
 
 /** The approximate overhead of a row in the stream, on top of its policies. */
 const ROW_OVERHEAD_BYTES = 200;
 
-export function createSharedPolicies(
+export function createFailoverPolicyStore(
   db: Database,
   write: FencedWrite,
   getLink: () => HistoryCopyLink | undefined,

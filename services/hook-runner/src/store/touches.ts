@@ -12,7 +12,7 @@ export const parseMinionName = (name: string): MinionName => {
 };
 
 /** The minions that a change touches, with a description of the change. */
-export type Touch = AffectedTarget & { cause?: string };
+export type TouchedTarget = AffectedTarget & { cause?: string };
 
 export type PendingChanges = {
   /** `end` removes touches up to this row ID. Later changes go into the next generation. */
@@ -48,10 +48,10 @@ const CAUSES_SQL = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS w
  * Keeps touched minions and retries until a finished generation has covered them. Writes run in the caller's
  * transaction.
  */
-export function createTouchStore(db: Database, nowMs: () => number) {
+export function createTouchedTargetStore(db: Database, nowMs: () => number) {
   return {
     add(
-      { cause, ...touched }: Touch,
+      { cause, ...touched }: TouchedTarget,
       { rewrite = false, gone = false, tries = 0, delayMs }: TouchOptions = {},
     ): void {
       const dueMs = delayMs === undefined ? 0 : Math.ceil(nowMs() + delayMs);
@@ -89,7 +89,7 @@ export function createTouchStore(db: Database, nowMs: () => number) {
     },
     /** Removes the touches that a generation handled, and the retries of the minions that it processed. */
     drop({ upTo, atMs }: PendingChanges, checked: readonly MinionName[]): void {
-      const texts = JSON.stringify(checked.map((minion) => JSON.stringify(toMinionTouch(minion))));
+      const texts = JSON.stringify(checked.map((minion) => JSON.stringify(toMinionTarget(minion))));
       db.run(
         `DELETE FROM touches WHERE id <= ?2 AND
            (${IS_DUE_SQL} OR (tries > 0 AND touched IN (SELECT value FROM json_each(?3))))`,
@@ -102,8 +102,8 @@ export function createTouchStore(db: Database, nowMs: () => number) {
 }
 
 /** Keeps only the last of each set of duplicates, since it would replace the others in the table anyway. */
-export function dedupeTouches(touches: readonly Touch[]): Iterable<Touch> {
-  const last = new Map<string, Touch>();
+export function dedupeTouchedTargets(touches: readonly TouchedTarget[]): Iterable<TouchedTarget> {
+  const last = new Map<string, TouchedTarget>();
   for (const touch of touches) {
     const key = JSON.stringify({ ...touch, cause: undefined });
     last.delete(key);
@@ -113,7 +113,7 @@ export function dedupeTouches(touches: readonly Touch[]): Iterable<Touch> {
 }
 
 /** Builds a minion's touch with its keys in stored order, because the table compares touches as JSON text. */
-export function toMinionTouch({ master, id }: MinionName): AffectedTarget {
+export function toMinionTarget({ master, id }: MinionName): AffectedTarget {
   return { kind: 'minion', master, id };
 }
 

@@ -1,9 +1,9 @@
-import { type Bus, createRoute, type Route } from '@colonnade/bus';
+import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
-  type AcceptedPillar,
   ColonnadeError,
-  hooksAccepted,
-  hooksMinionPolicies,
+  type HookAcceptedPillar,
+  hooksGetAcceptedPillar,
+  hooksGetMinionPolicyStatus,
   mergerCompile,
 } from '@colonnade/contracts';
 import { listExpectedDirectives } from '@colonnade/policies';
@@ -30,9 +30,9 @@ export function acceptedPolicyRoutes(
   stateDir: string,
   bus: Pick<Bus, 'request'>,
   store: GenerationStore,
-): readonly Route[] {
+): readonly BusRoute[] {
   return [
-    createRoute(hooksAccepted, async ({ master, minion_id }) => {
+    createBusRoute(hooksGetAcceptedPillar, async ({ master, minion_id }) => {
       const accepted = await readAccepted(getPolicyFolders(stateDir, master, minion_id));
       // A merger's nkey must only be able to read minions whose master serves generations.
       if (accepted?.sources !== undefined) return accepted;
@@ -41,7 +41,7 @@ export function acceptedPolicyRoutes(
         'no generation has been accepted for this minion since "serve" was set',
       );
     }),
-    createRoute(hooksMinionPolicies, async (minion, call) => {
+    createBusRoute(hooksGetMinionPolicyStatus, async (minion, call) => {
       const { master, minion_id: id } = minion;
       const { generation, pillar = {} } = (await readAccepted(getPolicyFolders(stateDir, master, id))) ?? {};
       const [live] = (await bus.request(mergerCompile, { minions: [minion] }, call)).items;
@@ -60,7 +60,7 @@ export function acceptedPolicyRoutes(
 
 async function readAccepted(
   folders: PolicyFolders,
-): Promise<(AcceptedPillar & { pillar: ValueObject }) | undefined> {
+): Promise<(HookAcceptedPillar & { pillar: ValueObject }) | undefined> {
   const { current } = folders;
   const files = await readBetweenSwaps(folders, () =>
     Promise.all([readPolicy(current), readOrigin(current)]),

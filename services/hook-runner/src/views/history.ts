@@ -1,9 +1,9 @@
 import {
   ColonnadeError,
   clipText,
-  type hooksGeneration,
-  type hooksGenerations,
+  type hooksGetGeneration,
   type hooksHistory,
+  type hooksListGenerations,
   LIMITS,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
@@ -66,9 +66,9 @@ function viewRun(
 
 /** @throws ColonnadeError `unavailable` */
 export function viewGenerations(
-  { limit, after }: z.output<typeof hooksGenerations.request>,
+  { limit, after }: z.output<typeof hooksListGenerations.request>,
   store: Pick<GenerationStore, 'history'>,
-): z.output<typeof hooksGenerations.response> {
+): z.output<typeof hooksListGenerations.response> {
   const rows = store.history(limit + 1, after);
   const page = rows.slice(0, limit);
   const last = page.at(-1);
@@ -78,10 +78,10 @@ export function viewGenerations(
 
 /** @throws ColonnadeError `not_found`, `unavailable` */
 export function viewGenerationDetail(
-  { id, explained, check_queue }: z.output<typeof hooksGeneration.request>,
+  { id, explained, check_queue }: z.output<typeof hooksGetGeneration.request>,
   store: Pick<GenerationStore, 'find' | 'isFullyQueued'>,
   findRun: RunStore['findFinished'] = () => undefined,
-): z.output<typeof hooksGeneration.response> {
+): z.output<typeof hooksGetGeneration.response> {
   const record = store.find(id);
   if (record === undefined) throw new ColonnadeError('not_found', 'no generation has this ID');
   const updated = takeWithinLimit(record.updated.map(toMinionRef));

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
-  hooksGeneration,
-  hooksGenerations,
+  hooksGetGeneration,
   hooksHistory,
   hooksList,
+  hooksListGenerations,
   hooksPolicyDiff,
-  hooksTry,
+  hooksRunManually,
 } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import type { Runner } from '../runner.ts';
@@ -14,25 +14,27 @@ import type { RunStore } from '../store/run-store.ts';
 import { diffPolicies } from './diff-policies.ts';
 import { viewGenerationDetail, viewGenerations, viewRuns } from './history.ts';
 import { listHookFolders } from './list-folders.ts';
-import { tryHooks } from './try-hooks.ts';
+import { runHooksManually } from './try-hooks.ts';
 
 /** Routes for inspecting hooks and generations, and for running hooks manually. */
-export function viewRoutes(
+export function hookInspectionBusRoutes(
   config: HookRunnerConfig,
   deps: { store: RunStore; runner: Runner; env: Readonly<Record<string, string | undefined>> },
   signal: AbortSignal,
-): readonly Route[] {
+): readonly BusRoute[] {
   const { store, runner, env } = deps;
   return [
-    createRoute(hooksList, async ({ event }) => ({ events: await listHookFolders(config, event) })),
-    createRoute(hooksTry, (request) =>
-      tryHooks(request, config, { runner, env, nextId: randomUUID }, signal),
+    createBusRoute(hooksList, async ({ event }) => ({ events: await listHookFolders(config, event) })),
+    createBusRoute(hooksRunManually, (request) =>
+      runHooksManually(request, config, { runner, env, nextId: randomUUID }, signal),
     ),
-    createRoute(hooksHistory, async (request) => viewRuns(request, store)),
-    createRoute(hooksGenerations, async (request) => viewGenerations(request, store.generations)),
-    createRoute(hooksGeneration, async (request) =>
+    createBusRoute(hooksHistory, async (request) => viewRuns(request, store)),
+    createBusRoute(hooksListGenerations, async (request) => viewGenerations(request, store.generations)),
+    createBusRoute(hooksGetGeneration, async (request) =>
       viewGenerationDetail(request, store.generations, store.findFinished),
     ),
-    createRoute(hooksPolicyDiff, ({ master, minion_id }) => diffPolicies(config.stateDir, master, minion_id)),
+    createBusRoute(hooksPolicyDiff, ({ master, minion_id }) =>
+      diffPolicies(config.stateDir, master, minion_id),
+    ),
   ];
 }

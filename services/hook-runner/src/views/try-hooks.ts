@@ -1,20 +1,25 @@
 import path from 'node:path';
-import { ColonnadeError, type hooksTry, parseServiceSource, serviceSource } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type hooksRunManually,
+  parseServiceSource,
+  serviceSource,
+} from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { HookRunnerConfig } from '../config.ts';
-import { getInfoFiles } from '../generation/info-files.ts';
+import { getInfoFilePaths } from '../generation/info-files.ts';
 import { getPolicyFolders } from '../generation/policy-folders.ts';
 import { getRefreshFolder } from '../refresh-queue.ts';
 import { buildEnvironment } from '../run/environment.ts';
 import { selectHooks } from '../run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
-import { toHookRun } from '../run-handler.ts';
+import { toHookRunReply } from '../run-handler.ts';
 import type { Runner } from '../runner.ts';
 import { parseHookEventName } from './list-folders.ts';
 
-type Request = z.output<typeof hooksTry.request>;
-type Reply = z.output<typeof hooksTry.response>;
+type Request = z.output<typeof hooksRunManually.request>;
+type Reply = z.output<typeof hooksRunManually.response>;
 
 /** Masks variables from the runner's own environment, which may contain secrets. */
 const MASK = '*******';
@@ -24,7 +29,7 @@ const MASK = '*******';
  * reports what would run.
  * @throws ColonnadeError `bad_request`, `unavailable`
  */
-export async function tryHooks(
+export async function runHooksManually(
   { event: name, parameters: provided = {}, dry_run = false, by }: Request,
   config: HookRunnerConfig,
   deps: {
@@ -50,7 +55,7 @@ export async function tryHooks(
   const id = `hand:${deps.nextId()}`;
   const subject = `/hooks/${event} by ${by}`;
   const result = await deps.runner.run({ id, event, subject, parameters }, HOOK_EVENTS[event].veto, signal);
-  return { ...baseReply, run: id, ...toHookRun(result) };
+  return { ...baseReply, run: id, ...toHookRunReply(result) };
 }
 
 function completeParameters(
@@ -99,7 +104,7 @@ function buildRunnerParameters(
   { RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Readonly<Record<string, string>>,
   { stateDir }: HookRunnerConfig,
 ): Record<string, string> {
-  const info = getInfoFiles(stateDir);
+  const info = getInfoFilePaths(stateDir);
   const parameters: Record<string, string> = {
     COLONNADE_REFRESH_DIR: getRefreshFolder(stateDir),
     COLONNADE_NODES_PATH: info.minions,

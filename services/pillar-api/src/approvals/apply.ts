@@ -1,11 +1,11 @@
 import {
-  AUDIT_APPROVERS,
-  AUDIT_REASON,
+  APPROVERS_ANNOTATION,
   type CallContext,
   ColonnadeError,
-  type Compatibility,
+  type CompatibilityRelease,
   formatQuantity,
   LIMITS,
+  REASON_ANNOTATION,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
@@ -13,7 +13,7 @@ import { annotateAudit } from '../estate/audit-annotations.ts';
 import { recordAuditChange } from '../estate/audit-changes.ts';
 import type { Actor, ChangeRequest, ProposalContent } from '../estate/pipeline-types.ts';
 import {
-  type RotationDeps,
+  type AuthorityRotationDeps,
   requireRotatable,
   rotateAuthority,
 } from '../generated-values/rotate-authority.ts';
@@ -22,7 +22,7 @@ import { closeReplacedProposals } from './cleanup.ts';
 import { runDeferredSteps } from './deferred.ts';
 import { describeChanges } from './describe.ts';
 import { summarizeChanges } from './draft.ts';
-import { toPass } from './gate.ts';
+import { toProtectionExemption } from './gate.ts';
 import { getPersonName } from './people.ts';
 import type { ApprovalRequirement, PlannedProposal } from './plan.ts';
 import { buildProposalWrite, endProposal, type Proposal } from './proposal.ts';
@@ -41,7 +41,10 @@ export function hasEnoughApprovals({ approvals, approvedBy }: ApprovalRequiremen
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
-  deps: RotationDeps & { telemetry: Pick<Telemetry, 'jobFailed'>; config: { compatibility: Compatibility } },
+  deps: AuthorityRotationDeps & {
+    telemetry: Pick<Telemetry, 'jobFailed'>;
+    config: { compatibility: CompatibilityRelease };
+  },
   proposal: Proposal,
   plan: PlannedProposal,
   caller: Caller,
@@ -55,8 +58,8 @@ export async function prepareApply(
   const appliedBy = caller.principal.sub;
   const approverSuffix = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
   annotateAudit({
-    [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approverSuffix}, applied by ${appliedBy})`,
-    [AUDIT_APPROVERS]: approvers.join(),
+    [REASON_ANNOTATION]: `${proposal.reason} (proposal ${proposal.id}${approverSuffix}, applied by ${appliedBy})`,
+    [APPROVERS_ANNOTATION]: approvers.join(),
   });
 
   const atMs = Date.now();
@@ -70,7 +73,7 @@ export async function prepareApply(
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);
   const ending = { ...proposalWrite, mutations: [...proposalWrite.mutations, sharedGuard, ...scopeGuards] };
-  const passes = needs.map(({ protection }) => toPass(protection));
+  const passes = needs.map(({ protection }) => toProtectionExemption(protection));
   const actor = { ...caller.actor, ...change.actor };
   return {
     proposal: applied,
@@ -117,7 +120,7 @@ function missingApprovalsError(
  * needs a grant from an admin.
  */
 async function requireRotations(
-  deps: RotationDeps,
+  deps: AuthorityRotationDeps,
   { mutations }: ProposalContent,
   { principal, call }: Caller,
 ) {

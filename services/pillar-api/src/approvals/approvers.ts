@@ -5,7 +5,7 @@ import {
   type SignInSettings,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
-import { API_TOKEN_PREFIX, CI_PREFIX } from '@colonnade/identity';
+import { API_TOKEN_NAME_PREFIX, CI_USER_PREFIX } from '@colonnade/identity';
 import { isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { getTokenHolder } from '../auth/person.ts';
 import type { Person } from './people.ts';
@@ -45,8 +45,9 @@ function countApprovers(
 ): number {
   const { approvers } = protection;
   if (signInSettings?.people !== undefined)
-    return approvers.filter((name) => !name.startsWith(API_TOKEN_PREFIX) && !name.startsWith(CI_PREFIX))
-      .length;
+    return approvers.filter(
+      (name) => !name.startsWith(API_TOKEN_NAME_PREFIX) && !name.startsWith(CI_USER_PREFIX),
+    ).length;
   if (hasBearerTokens) return approvers.length;
   const people: Person[] = [];
   for (const token of tokens) {
@@ -59,6 +60,6 @@ function countApprovers(
     const holder = getTokenHolder(token);
     if (canApprove(protection, people, holder)) people.push(holder);
   }
-  const jobs = signInSettings?.ci.filter(({ name }) => approvers.includes(CI_PREFIX + name)) ?? [];
+  const jobs = signInSettings?.ci.filter(({ name }) => approvers.includes(CI_USER_PREFIX + name)) ?? [];
   return people.length + jobs.length;
 }

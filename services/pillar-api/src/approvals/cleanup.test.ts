@@ -8,10 +8,10 @@ import type { Estate } from '../estate/estate.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { findDriftWarnings } from '../git/drift-warnings.ts';
 import { addSecretsToReason } from '../git/file-secrets.ts';
-import { createSupplierFinder } from '../git/suppliers.ts';
+import { createSecretSupplierLookup } from '../git/suppliers.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { closeReplacedProposals, removeEndedProposals } from './cleanup.ts';
-import { createEmergencyCheck } from './emergencies.ts';
+import { createUnacknowledgedEmergencyCheck } from './emergencies.ts';
 import { compareWithCurrent } from './outdated.ts';
 import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
 
@@ -79,7 +79,7 @@ test('the health check does not read acknowledged emergencies again, and misses 
     rowsRead = page.rows.length;
     return page;
   };
-  const checkEmergencies = createEmergencyCheck({ listProposals });
+  const checkEmergencies = createUnacknowledgedEmergencyCheck({ listProposals });
   assert.deepEqual([(await checkEmergencies()).length, rowsRead], [1, 4]);
   await add('new', 'overridden', 0);
   assert.deepEqual([(await checkEmergencies()).length, rowsRead], [2, 2]);
@@ -112,7 +112,8 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
   const mutations = [{ kind: 'pillar.create', record: SECRET }] as const;
   const { clock } = await store.write({ by: 'eve', mutations, events: [], atMs: 1 });
   const { id } = listSealedIds(SECRET)[0] ?? assert.fail();
-  const find = (fieldId: string) => createSupplierFinder(store)({ pid: 'key', tick: clock.tick }, fieldId);
+  const find = (fieldId: string) =>
+    createSecretSupplierLookup(store)({ pid: 'key', tick: clock.tick }, fieldId);
   assert.equal((await find(id))?.tokens[0].sub, 'eve');
   assert.equal(await find('unknown'), undefined);
 
@@ -137,7 +138,10 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
   const move = { kind: 'pillar.move', pid: 'key', expectTick: clock.tick, place, value } as const;
   const { tick } = (await store.write({ by: 'ada', mutations: [move], events: [], atMs: 2 })).clock;
   const movedId = listSealedIds({ value, isSecret: true })[0]?.id ?? assert.fail();
-  assert.equal((await createSupplierFinder(store)({ pid: 'key', tick }, movedId))?.tokens[0].sub, 'ann');
+  assert.equal(
+    (await createSecretSupplierLookup(store)({ pid: 'key', tick }, movedId))?.tokens[0].sub,
+    'ann',
+  );
 });
 
 test('a proposal warns of drift only if a repository owns its pillar', async () => {

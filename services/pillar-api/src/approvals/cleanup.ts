@@ -5,7 +5,13 @@ import type { Estate } from '../estate/estate.ts';
 import { type ProposalCloseKind, parseProposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { buildProposalWrite, endProposal, isWaiting, type Proposal, toProposalIdPrefix } from './proposal.ts';
+import {
+  buildProposalWrite,
+  endProposal,
+  isAwaitingReview,
+  type Proposal,
+  toProposalIdPrefix,
+} from './proposal.ts';
 
 type Deps = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 
@@ -70,7 +76,7 @@ export async function removeEndedProposals(
 ): Promise<void> {
   // The store records no time when it closes a proposal itself, but that can't have happened after it expired.
   const hasEnded = (proposal: Proposal) =>
-    !isWaiting(proposal) && (proposal.ended?.atMs ?? proposal.expiresAtMs) < beforeMs;
+    !isAwaitingReview(proposal) && (proposal.ended?.atMs ?? proposal.expiresAtMs) < beforeMs;
   for (
     let after: string | undefined = toProposalIdPrefix(beforeMs);
     after !== undefined && !signal.aborted;

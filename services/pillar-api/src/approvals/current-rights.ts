@@ -3,7 +3,7 @@ import { ColonnadeError, getRolePermissions } from '@colonnade/contracts';
 import {
   type ApiTokenRecord,
   type EstateStore,
-  getDeferredStep,
+  getDeferredSecretStep,
   type PillarAddress,
 } from '@colonnade/estate-store';
 import type { GrantedRoles } from '@colonnade/identity';
@@ -11,7 +11,7 @@ import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { isFromIssuer, isSameIdentity, listPersonNames } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
-import { type Access, findDenial, requirePermissionOn } from '../auth/rights.ts';
+import { type CallerAccess, catchForbiddenError, requirePermissionOn } from '../auth/rights.ts';
 import { authorizeApplier } from '../git/repository-permissions.ts';
 import { authorizeProposal } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
@@ -21,7 +21,7 @@ import type { Proposal } from './proposal.ts';
 import { findApplyRefusal, type Reviewer } from './rights.ts';
 
 type Deps = SecretPlacementDeps & {
-  store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & Access['tree'];
+  store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & CallerAccess['tree'];
 };
 type OptionalRefusal = ColonnadeError | undefined;
 
@@ -58,7 +58,7 @@ export async function findApplierRefusal(
   const protections = planned.needs.map(({ protection }) => protection);
   const finishesMove =
     reviewer.principal.access.estateWide.has('secret:reveal') &&
-    planned.content.mutations.some((mutation) => getDeferredStep(mutation)?.step === 'move');
+    planned.content.mutations.some((mutation) => getDeferredSecretStep(mutation)?.step === 'move');
   if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
     return undefined;
   return (
@@ -78,7 +78,7 @@ export async function canAuthorStillWrite(
 ): Promise<boolean> {
   const status = await createStatusReader(store)(author, createdAtMs);
   if (typeof status === 'string') return status === 'unknown';
-  return !(await findDenial(() =>
+  return !(await catchForbiddenError(() =>
     requirePermissionOn(computeRights(status, store), 'pillar:write', address),
   ));
 }
@@ -145,7 +145,7 @@ function findMissingRight(
   { repository }: Proposal,
   { change, outcome }: PlannedProposal,
 ): Promise<OptionalRefusal> {
-  return findDenial(async () => {
+  return catchForbiddenError(async () => {
     const principal =
       repository === undefined
         ? caller

@@ -2,35 +2,35 @@
 // Until then, the proposal holds a placeholder mutation that names the step.
 import { type CallContext, ColonnadeError } from '@colonnade/contracts';
 import {
-  type DeferredStep,
+  type DeferredSecretStep,
   type DeferredUnseal,
-  getDeferredStep,
+  getDeferredSecretStep,
   type Mutation,
   type PillarRecord,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
-import { getExistingPid, getNewValue, withFinalValue } from '../effects/simulate-mutations.ts';
+import { getExistingPid, getNewValue, withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { moveSecrets, readMoveSources } from '../secrets/outlines/move.ts';
 import { unsealValue } from '../secrets/unseal.ts';
 
 type Caller = { principal: Principal; call: CallContext };
-type Deps = { store: Estate['store']; kms: Kms };
+type Deps = { store: Estate['store']; kms: KmsClient };
 
 /** Returns the mutation that replaces a placeholder. */
 async function runStep(
   deps: Deps,
   caller: Caller,
   mutation: Mutation,
-  deferred: DeferredStep,
+  deferred: DeferredSecretStep,
 ): Promise<Mutation> {
   if (deferred.step === 'move') {
     const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
     requirePermission(caller.principal.access.estateWide, 'secret:reveal', hint);
-    return withFinalValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
+    return withDeferredStepValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
   }
   const pillar = await requireRevealablePillar(deps.store, caller.principal, mutation, deferred);
   const { pid, tick: expectTick } = pillar;
@@ -48,14 +48,14 @@ async function runStep(
  * @throws ColonnadeError `forbidden` | `precondition_failed` | whatever a step throws
  */
 export async function runDeferredSteps(
-  { estate, kms }: { estate: Estate; kms: Kms },
+  { estate, kms }: { estate: Estate; kms: KmsClient },
   change: ChangeRequest,
   caller: Caller,
 ): Promise<ChangeRequest> {
-  if (!change.mutations.some(getDeferredStep)) return change;
+  if (!change.mutations.some(getDeferredSecretStep)) return change;
   const mutations: Mutation[] = [];
   for (const mutation of change.mutations) {
-    const deferred = getDeferredStep(mutation);
+    const deferred = getDeferredSecretStep(mutation);
     mutations.push(
       deferred === undefined
         ? mutation
@@ -73,7 +73,7 @@ export async function canRunDeferredSteps(
 ): Promise<boolean> {
   try {
     for (const mutation of mutations) {
-      const deferred = getDeferredStep(mutation);
+      const deferred = getDeferredSecretStep(mutation);
       if (deferred?.step === 'move') await readMoveSources(store, principal, deferred);
       else if (deferred !== undefined) await requireRevealablePillar(store, principal, mutation, deferred);
     }

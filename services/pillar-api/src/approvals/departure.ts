@@ -1,11 +1,11 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import { type Compatibility, type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
+import { type CompatibilityRelease, type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import { findRuleMemberships } from '../minions/membership/reconcile.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
@@ -17,14 +17,14 @@ type Store = Estate['store'];
  * @returns the same effects if no minion departs
  * @throws ColonnadeError as for `findEffects`
  */
-export async function withDeparture(
+export async function withMinionRemovalEffects(
   store: Store,
   references: ReferenceCache,
   records: readonly RecordChange[],
   effects: Effects,
-  compatibility: Compatibility,
+  compatibility: CompatibilityRelease,
 ): Promise<{ effects: Effects; notes: string[] }> {
-  const minions = filterByKind(records, 'minion');
+  const minions = filterChangesByKind(records, 'minion');
   const departed = minions.find(({ after }) => after === undefined)?.before;
   if (departed === undefined) return { effects, notes: [] };
   const { before: replaced, after: successor } = minions.find(({ after }) => after !== undefined) ?? {};

@@ -1,8 +1,8 @@
 import {
   type ChangeRow,
-  type Compatibility,
+  type CompatibilityRelease,
   formatFileScope,
-  type ProposalRow,
+  type ProposalChangeRow,
   readOutline,
   SECRET_MASK,
 } from '@colonnade/contracts';
@@ -10,10 +10,10 @@ import { type EstateStore, getExplicitCollections, type PillarDraft } from '@col
 import { fromPlain, stringifyCanonical, type Value } from '@colonnade/value';
 import { formatReference, parsePath, valueToOutline } from '@colonnade/value/outline';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
-import type { PillarChange, RecordChange } from '../estate/pipeline-types.ts';
-import { toSchemaForm } from '../estate/schema-form.ts';
+import type { PillarRecordChange, RecordChange } from '../estate/pipeline-types.ts';
+import { toComparableSchemaValue } from '../estate/schema-form.ts';
 import { buildChangeRows, buildMoveRow, type ComparedRecord } from '../git/change-rows.ts';
-import { toCollectionForm, toPillarForm } from '../git/file-form.ts';
+import { toComparableCollectionValue, toPillarFileForm } from '../git/file-form.ts';
 import { findReplacedSecrets, type ReplacedSecret } from '../git/replaced-secrets.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
@@ -26,9 +26,9 @@ type DescribedChange = ComparedRecord & { isSecret?: boolean; replaced?: readonl
 export async function describeChanges(
   store: Store,
   records: readonly RecordChange[],
-  compatibility: Compatibility,
-): Promise<ProposalRow[]> {
-  const rows: ProposalRow[] = [];
+  compatibility: CompatibilityRelease,
+): Promise<ProposalChangeRow[]> {
+  const rows: ProposalChangeRow[] = [];
   for (const record of records) {
     if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record, compatibility)));
     else if (record.kind !== 'history') rows.push(...buildRows(compareRecord(record)));
@@ -62,33 +62,33 @@ function buildVisibleRows({ replaced = [], ...compared }: DescribedChange): Chan
 /** A purge, restore or unseal is named in the row's path, because released clients reject any other `op`. */
 async function describeWithVerb(
   store: Store,
-  { id, before, after, isPurged, isRestored, deferred }: PillarChange & { id: string },
-  compatibility: Compatibility,
-): Promise<ProposalRow[]> {
-  const withVerb = (verb: string) => (row: ProposalRow) => ({ ...row, path: `${row.path} (${verb})` });
+  { id, before, after, isPurged, isRestored, deferred }: PillarRecordChange & { id: string },
+  compatibility: CompatibilityRelease,
+): Promise<ProposalChangeRow[]> {
+  const withVerb = (verb: string) => (row: ProposalChangeRow) => ({ ...row, path: `${row.path} (${verb})` });
   // A deleted pillar can be purged too.
   if (isPurged)
-    return describePillar(before ?? (await store.getVersion(id)), undefined).map(withVerb('purge'));
-  if (isRestored) return describePillar(before, after, compatibility).map(withVerb('restore'));
+    return describePillarChange(before ?? (await store.getVersion(id)), undefined).map(withVerb('purge'));
+  if (isRestored) return describePillarChange(before, after, compatibility).map(withVerb('restore'));
   if (compatibility === '0.4' && before && after && isMoved(before, after)) {
     const verb = before.pillarenv === after.pillarenv ? 'rename' : 'move';
-    return describePillar(before, after, compatibility).map(withVerb(verb));
+    return describePillarChange(before, after, compatibility).map(withVerb(verb));
   }
-  if (deferred?.step !== 'unseal' || before === undefined) return describePillar(before, after);
+  if (deferred?.step !== 'unseal' || before === undefined) return describePillarChange(before, after);
   const path = `${formatReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
   return [{ op: 'update', kind: 'pillar', scope: describePillarenv(before.pillarenv), path, secret: true }];
 }
 
 /** `before` is undefined for a new pillar, and `after` for a deleted one. */
-export function describePillar(
+export function describePillarChange(
   before: PillarDraft | undefined,
   after: PillarDraft | undefined,
-  compatibility?: Compatibility,
-): ProposalRow[] {
+  compatibility?: CompatibilityRelease,
+): ProposalChangeRow[] {
   const pillar = after ?? before;
   if (pillar === undefined) return [];
-  const previous = before && toPillarForm(before);
-  const current = after && toPillarForm(after);
+  const previous = before && toPillarFileForm(before);
+  const current = after && toPillarFileForm(after);
   const isSecret = before !== undefined && after !== undefined && hasChangedSecrets(before, after);
   const change: DescribedChange = {
     kind: 'pillar',
@@ -105,10 +105,10 @@ export function describePillar(
     const extraRows = buildVisibleRows({ ...change, before: change.after });
     // If the diff masks a value that is becoming secret, the deletion must not show it.
     const isMasked = buildChangeRows(change).some((row) => row.before === SECRET_MASK);
-    const deletionRows = describePillar(before, undefined).map((row) =>
+    const deletionRows = describePillarChange(before, undefined).map((row) =>
       isMasked ? { ...row, before: SECRET_MASK } : row,
     );
-    return [...deletionRows, ...describePillar(undefined, after), ...extraRows];
+    return [...deletionRows, ...describePillarChange(undefined, after), ...extraRows];
   }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
   const from = { scope: describePillarenv(before.pillarenv), name: before.name };
@@ -149,13 +149,13 @@ function compareRecord(record: RecordChange): DescribedChange {
       const schemaScope =
         collectionId === undefined ? 'base' : formatFileScope({ kind: 'collection', id: collectionId });
       return {
-        ...compareWith(record, (side) => valueToOutline(toSchemaForm(side))),
+        ...compareWith(record, (side) => valueToOutline(toComparableSchemaValue(side))),
         scope: schemaScope,
         name,
       };
     }
     case 'collection':
-      return compareWith(record, toCollectionForm);
+      return compareWith(record, toComparableCollectionValue);
     case 'minion':
       return compareWith(record, (side) => [...getExplicitCollections(side)]);
     case 'repository':

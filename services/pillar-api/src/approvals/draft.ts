@@ -1,9 +1,9 @@
 import {
   type ChangeRow,
   ColonnadeError,
-  type Compatibility,
+  type CompatibilityRelease,
   LIMITS,
-  type ProposalRow,
+  type ProposalChangeRow,
   type ProposalState,
 } from '@colonnade/contracts';
 import { type Mutation, type ProtectionRecord, serializeProposedWrite } from '@colonnade/estate-store';
@@ -12,18 +12,18 @@ import { getExistingPid } from '../effects/simulate-mutations.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ProposableWrite } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
-import { findSecretOffer } from '../git/offered-secrets.ts';
+import { findProposedSecretFields } from '../git/offered-secrets.ts';
 import { closeProposal } from './cleanup.ts';
 import { describeChangesFromBase } from './outdated.ts';
 import { getPersonName, type Person } from './people.ts';
 import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
-import { buildProposalTrace } from './written-changes.ts';
+import { buildProposalWriteSummary } from './written-changes.ts';
 
 export type DraftDeps = Pick<Estate, 'store' | 'write'> & {
-  config: { compatibility: Compatibility };
+  config: { compatibility: CompatibilityRelease };
   /** Whether a pillar-api from before 0.4.0 is running, which could not compute a newer digest. */
   hasOlderApi(): Promise<boolean>;
 };
@@ -39,7 +39,7 @@ type ProposalDraft = ProposableWrite & {
 const MAX_LISTED_CHANGES = 100;
 
 export function summarizeChanges(
-  rows: readonly ProposalRow[],
+  rows: readonly ProposalChangeRow[],
   omittedCount = 0,
 ): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
   const { changes, moves } = separateMoves(rows.slice(0, MAX_LISTED_CHANGES));
@@ -52,7 +52,7 @@ export function summarizeChanges(
 
 export function draftProposal(
   draft: ProposalDraft,
-  rows: readonly ProposalRow[],
+  rows: readonly ProposalChangeRow[],
   state: ProposalState,
 ): Proposal {
   const { content, more, author, protections, repository, commit, planned, fileSecrets, renames } = draft;
@@ -69,7 +69,7 @@ export function draftProposal(
     expiresAtMs: createdAtMs + LIMITS.proposalMs,
     protections,
     ...summarizeChanges(rows, more),
-    trace: buildProposalTrace(mutations, rows, draft.skipped),
+    trace: buildProposalWriteSummary(mutations, rows, draft.skipped),
     approvals: [],
     repository: repository?.id,
     commit,
@@ -85,7 +85,7 @@ export function draftProposal(
  */
 export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Promise<Proposal> {
   const { store, write } = deps;
-  const since = (await deps.hasOlderApi()) ? undefined : (await readChanges(store)).clock.tick;
+  const since = (await deps.hasOlderApi()) ? undefined : (await readClockAndChangedKeys(store)).clock.tick;
   const by = getPersonName(draft.author);
   const mutations = await pinVersions(store, draft.content.mutations);
   const text = serializeProposedWrite({ ...draft.content, mutations });
@@ -97,7 +97,7 @@ export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Pro
     deps.config.compatibility,
   );
   assertReviewable(draft, text, rows);
-  const offer = await findSecretOffer(store, mutations);
+  const offer = await findProposedSecretFields(store, mutations);
   const sealed = offer && (await store.listRepositories()).length > 0 ? offer : undefined;
   const isForGit = draft.isForGit || undefined;
   if (isForGit && sealed === undefined) {

@@ -4,12 +4,17 @@ import type { EstateStore, PillarVersion, ProtectionRecord } from '@colonnade/es
 import { iterateRows } from '../estate/estate.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { getPersonName } from './people.ts';
-import { isWaiting, listUnacknowledgedProtections, type Proposal, toProposalIdPrefix } from './proposal.ts';
+import {
+  isAwaitingReview,
+  listUnacknowledgedProtections,
+  type Proposal,
+  toProposalIdPrefix,
+} from './proposal.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 
 /** `awaits` is the ID of an unacknowledged emergency change whose additions were left out. */
-export type ReviewedProtection = ProtectionRecord & { awaits?: string };
+export type ProtectionWithoutEmergencyAdditions = ProtectionRecord & { awaits?: string };
 
 /** A proposal's ID comes from the clock of another host, which may be behind by this much. */
 const CLOCK_SKEW_MS = 86_400_000;
@@ -18,7 +23,7 @@ const CLOCK_SKEW_MS = 86_400_000;
  * Returns a function that finds the emergency changes that no second person has acknowledged yet. After its first call,
  * it reads back only as far as the oldest of them. It throws ColonnadeError `unavailable`.
  */
-export function createEmergencyReader(estate: { store: Store }): () => Promise<Proposal[]> {
+export function createUnacknowledgedEmergencyReader(estate: { store: Store }): () => Promise<Proposal[]> {
   let from = '';
   return async () => {
     const recent = toProposalIdPrefix(Date.now() - CLOCK_SKEW_MS);
@@ -26,9 +31,9 @@ export function createEmergencyReader(estate: { store: Store }): () => Promise<P
       iterateRows((page) => estate.store.listProposals('overridden', { ...page, from })),
       parseProposal,
     );
-    const oldest = emergencies.findLast(isWaiting)?.id ?? recent;
+    const oldest = emergencies.findLast(isAwaitingReview)?.id ?? recent;
     from = [oldest, recent].sort()[0] ?? recent;
-    return emergencies.filter(isWaiting);
+    return emergencies.filter(isAwaitingReview);
   };
 }
 
@@ -51,8 +56,8 @@ export async function readEmergencyIds(
 }
 
 /** Returns a function that reports the unacknowledged emergency changes. It throws ColonnadeError `unavailable`. */
-export function createEmergencyCheck(store: Store): () => Promise<HealthFinding[]> {
-  const read = createEmergencyReader({ store });
+export function createUnacknowledgedEmergencyCheck(store: Store): () => Promise<HealthFinding[]> {
+  const read = createUnacknowledgedEmergencyReader({ store });
   return async () => toFindings(await read());
 }
 
@@ -60,11 +65,11 @@ export function createEmergencyCheck(store: Store): () => Promise<HealthFinding[
  * Returns a protection without the approvers and tokens that unacknowledged emergency changes have added to it.
  * Otherwise one emergency would let an admin approve and acknowledge everything that follows.
  */
-export function toReviewedProtection(
+export function omitUnacknowledgedAdditions(
   protection: ProtectionRecord,
   emergencies: readonly Proposal[],
-): ReviewedProtection {
-  let reviewed: ReviewedProtection = protection;
+): ProtectionWithoutEmergencyAdditions {
+  let reviewed: ProtectionWithoutEmergencyAdditions = protection;
   for (const emergency of emergencies) {
     const previous = listUnacknowledgedProtections(emergency).find(({ id }) => id === protection.id);
     if (previous === undefined || previous.tick >= protection.tick) continue;
@@ -83,7 +88,7 @@ export function toReviewedProtection(
  * Refuses to purge the values that an emergency change wrote to a pillar until a second person has seen them.
  * @throws ColonnadeError `conflict`
  */
-export function requireAcknowledged(pid: string, emergencies: readonly Proposal[]): void {
+export function requireAcknowledgedBeforePurge(pid: string, emergencies: readonly Proposal[]): void {
   const unreviewed = emergencies.find(
     (emergency) => listUnacknowledgedProtections(emergency).length > 0 && emergency.trace?.pids.includes(pid),
   );

@@ -1,7 +1,7 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import { type Compatibility, type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
+import { type CompatibilityRelease, type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
 import {
   getExplicitCollections,
   joinMemberships,
@@ -10,28 +10,28 @@ import {
 } from '@colonnade/estate-store';
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
-import { type ComparedMinion, findReach } from '../effects/affected-minions.ts';
+import { type ComparedMinion, findAffectedCollections } from '../effects/affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import type { PillarComparison } from '../effects/compare.ts';
 import { getEffectRowKey } from '../effects/coverage.ts';
-import { findWholePillars, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
+import { reportWholePillarsToWatcher, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
 import { type EstateDiff, readMinions } from '../effects/estate-diff.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { getExistingPid, getMutatedMinionKey } from '../effects/simulate-mutations.ts';
 import { createEffectsTally, MAX_LISTED_MINIONS } from '../effects/tally.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { ChangeEvaluation, ChangeRequest } from '../estate/pipeline-types.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { parseRule } from '../minions/membership/rule.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { withRuleMemberships } from '../pipeline/evaluate.ts';
-import { movesMinions } from '../pipeline/records.ts';
-import { withDeparture } from './departure.ts';
-import { findGains } from './gains.ts';
-import { createMembershipNotes } from './membership-notes.ts';
-import { createSecretIds } from './secret-ids.ts';
+import { canChangeMinionScopes } from '../pipeline/records.ts';
+import { withMinionRemovalEffects } from './departure.ts';
+import { findGainedScopesAndTasks } from './gains.ts';
+import { createMembershipNoteCollector } from './membership-notes.ts';
+import { createSecretVersionIdentifier } from './secret-ids.ts';
 
-export type ApprovalFacts = {
+export type ProtectedMinionEffects = {
   /**
    * Identifies the exact effects on protected minions, the scopes and tasks that they gain, and the whole pillars of
    * those that become protected.
@@ -52,8 +52,8 @@ export type ApprovalFacts = {
 type Deps = {
   estate: Estate;
   references: ReferenceCache;
-  kms: Pick<Kms, 'listAuthorities'>;
-  config: { requestBudgetMs: number; compatibility?: Compatibility };
+  kms: Pick<KmsClient, 'listAuthorities'>;
+  config: { requestBudgetMs: number; compatibility?: CompatibilityRelease };
 };
 type Row = Effects['changes'][number];
 
@@ -63,16 +63,19 @@ type Row = Effects['changes'][number];
  * last were, so that neither changes the hash
  * @throws ColonnadeError as for `Estate.preview`, or from crypto-kms
  */
-export async function previewFacts(
+export async function previewProtectedMinionEffects(
   { estate, references, kms, config }: Deps,
   change: ChangeRequest,
   since: number,
-): Promise<{ outcome: ChangeOutcome; facts: ApprovalFacts }> {
+): Promise<{ outcome: ChangeEvaluation; facts: ProtectedMinionEffects }> {
   const { store } = estate;
   const protections = await store.listProtections();
   const deleted = await readDeletedMinions(store, since);
-  const secretIds = createSecretIds(store, since, new Set(change.mutations.map(getExistingPid)), () =>
-    kms.listAuthorities(startCall(config.requestBudgetMs)),
+  const secretIds = createSecretVersionIdentifier(
+    store,
+    since,
+    new Set(change.mutations.map(getExistingPid)),
+    () => kms.listAuthorities(startCall(config.requestBudgetMs)),
   );
   const changed = createLedger();
   const entering = createLedger();
@@ -93,7 +96,7 @@ export async function previewFacts(
     };
 
   const watch = createWatcherFactory(changed, (covering) => covering.flat().length > 0);
-  const membershipNotes = createMembershipNotes();
+  const membershipNotes = createMembershipNoteCollector();
   const watched: WatchedChange = {
     ...change,
     watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: membershipNotes.add }),
@@ -105,13 +108,13 @@ export async function previewFacts(
     const watchEntering = createWatcherFactory(entering, ([before, after]) =>
       after.some((id) => !before.includes(id)),
     );
-    const members = await findWholePillars(store, references, mutations, watchEntering);
+    const members = await reportWholePillarsToWatcher(store, references, mutations, watchEntering);
     unguarded.push(...members.map(({ minion }) => minionEnv(minion.id, minion.master)));
   }
 
   const gains =
-    protections.length > 0 && movesMinions(records)
-      ? await findGains(store, protections, mutations, watch, secretIds)
+    protections.length > 0 && canChangeMinionScopes(records)
+      ? await findGainedScopesAndTasks(store, protections, mutations, watch, secretIds)
       : undefined;
 
   // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
@@ -125,7 +128,7 @@ export async function previewFacts(
   const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
   const display =
     outcome.effects &&
-    (await withDeparture(
+    (await withMinionRemovalEffects(
       store,
       references,
       records,
@@ -230,7 +233,7 @@ function createProtectionLookup(protections: readonly ProtectionRecord[], { flee
 function buildFutureMembers(change: EstateDiff): ComparedMinion[] {
   const [before, after] = mapBeforeAfter(change.fleets, ({ collections }) => collections);
   const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
-  const reach = before === after ? findReach(change, scopes) : 'all';
+  const reach = before === after ? findAffectedCollections(change, scopes) : 'all';
   const reachedIds = reach === 'all' ? after.keys() : reach;
   const memberships: string[][] = [[], ...Array.from(reachedIds, (id) => [id])];
   return memberships.map((collections) => {

@@ -18,16 +18,16 @@ import { type EstateDiff, readEstateDiff } from '../effects/estate-diff.ts';
 import { findReferenceTargets } from '../effects/reference-graph.ts';
 import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
-import { isGenerated } from '../generated-values/slots.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import type { SecretIds } from './secret-ids.ts';
+import type { SecretVersionIdentifier } from './secret-ids.ts';
 
 type Store = Estate['store'];
 
 /** A scope or a task, named as in `collection web`. */
 type Source = `${'collection' | 'environment' | 'minion' | 'task'} ${string}`;
 
-export type ProtectedGains = {
+export type GainedScopesAndTasks = {
   /** Identifies the contents of each gained scope and task. */
   contents: string[];
   /** Identifies which of them each minion gains. */
@@ -44,13 +44,13 @@ const MAX_LISTED_NAMES = 50;
  * Finds the scopes and live tasks that protected minions gain, and that their protections have not been guarding.
  * @throws ColonnadeError `unavailable`
  */
-export async function findGains(
+export async function findGainedScopesAndTasks(
   store: Store,
   protections: readonly ProtectionRecord[],
   mutations: readonly Mutation[],
   watch: WatcherFactory,
-  secretIds: SecretIds,
-): Promise<ProtectedGains> {
+  secretIds: SecretVersionIdentifier,
+): Promise<GainedScopesAndTasks> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
   const watcher = watch(change);
@@ -61,7 +61,7 @@ export async function findGains(
   const tasks = members.length === 0 ? [] : await readLiveTasks(store);
   const finders = protections.map((protection) => createGainFinder(protection, change, tasks));
   const contents = new Map<Source, SourceContent | undefined>();
-  const minions: ProtectedGains['minions'] = [];
+  const minions: GainedScopesAndTasks['minions'] = [];
   const entering: ComparedMinion['minion'][] = [];
   for (const member of members) {
     const gainedSources = [...new Set(finders.flatMap((find) => find(member)))].sort();
@@ -141,7 +141,7 @@ function createGainFinder(
 async function hashSource(
   store: Store,
   source: Source,
-  secretIds: SecretIds,
+  secretIds: SecretVersionIdentifier,
 ): Promise<SourceContent | undefined> {
   const filter = toPillarFilter(source);
   const allPillars = await Array.fromAsync(iterateRows((page) => store.listPillars(filter, page)));
@@ -150,7 +150,7 @@ async function hashSource(
   const texts = pillars.map((pillar) => serializePillar(secretIds.identify(pillar)));
   const names = pillars.map(({ name }) => name);
   for (const generatedPillar of allPillars.filter(
-    (pillar) => !reachesMinions(pillar) && isGenerated(pillar),
+    (pillar) => !reachesMinions(pillar) && isMinionGeneratedPillar(pillar),
   )) {
     const replacedTick = await secretIds.findReplacement(generatedPillar);
     if (replacedTick > 0) {

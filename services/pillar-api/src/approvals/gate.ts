@@ -1,22 +1,22 @@
 import {
-  AUDIT_COUNTS_AS,
-  AUDIT_EMERGENCY,
-  AUDIT_PROPOSAL,
-  AUDIT_PROTECTIONS,
+  APPROVAL_EXEMPT_WRITE_KINDS,
+  ATTRIBUTED_USERS_ANNOTATION,
   ColonnadeError,
-  ROUTINE_WRITE_KINDS,
+  EMERGENCY_ANNOTATION,
+  PROPOSAL_ANNOTATION,
+  PROTECTIONS_ANNOTATION,
 } from '@colonnade/contracts';
 import {
   type EstateStore,
   HeldError,
-  listTrustedUsers,
-  type ProtectionPass,
+  listApprovalExemptUsers,
+  type ProtectionExemption,
   type ProtectionRecord,
 } from '@colonnade/estate-store';
 import { resolvePerson } from '../auth/person.ts';
 import { annotateAudit, recordAuditResult } from '../estate/audit-annotations.ts';
 import { catchHeldError, waitForTrialWrite } from '../estate/held-writes.ts';
-import { type ApprovalGate, NoEmergency, Waiting, type WriteAttempt } from '../estate/pipeline-types.ts';
+import { type ApprovalGate, type GatedWrite, NoEmergency, Waiting } from '../estate/pipeline-types.ts';
 import { isTrustedToApply } from '../git/repository-permissions.ts';
 import { describeChanges } from './describe.ts';
 import { createProposal, type DraftDeps, draftProposal } from './draft.ts';
@@ -24,7 +24,7 @@ import { describeHeldWrite } from './held-message.ts';
 import { isListedPerson, listTokenCreators, type Person } from './people.ts';
 import { buildProposalWrite, viewProposal } from './proposal.ts';
 
-type CallerRequest = NonNullable<WriteAttempt<unknown>['actor']['request']>;
+type CallerRequest = NonNullable<GatedWrite<unknown>['actor']['request']>;
 
 /** Decides whether a user's write is committed, held, turned into a proposal or committed as an emergency. */
 export function createApprovalGate(estate: DraftDeps): ApprovalGate {
@@ -35,25 +35,25 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
    * @throws Waiting always, with the new proposal
    */
   async function holdAsProposal(
-    attempt: WriteAttempt<unknown>,
+    attempt: GatedWrite<unknown>,
     author: Person,
     protections: readonly ProtectionRecord[],
   ): Promise<never> {
     const { isForGit } = attempt.actor;
     const proposal = await createProposal(estate, { ...attempt.offer(), author, protections, isForGit });
-    annotateAudit({ [AUDIT_PROPOSAL]: proposal.id });
+    annotateAudit({ [PROPOSAL_ANNOTATION]: proposal.id });
     throw new Waiting(viewProposal(proposal));
   }
 
   async function writeEmergency<R>(
-    attempt: WriteAttempt<R>,
+    attempt: GatedWrite<R>,
     { principal }: CallerRequest,
     author: Person,
   ): Promise<R> {
     const protections = await findHoldingProtections(store, attempt, author);
     const isAdmin = principal.access.estateWide.has('review:write');
     if (!isAdmin && protections.length === 0) throw new NoEmergency();
-    annotateAudit({ [AUDIT_EMERGENCY]: 'true' });
+    annotateAudit({ [EMERGENCY_ANNOTATION]: 'true' });
     if (
       !isAdmin &&
       !protections.every((protection) => isListedPerson(protection.onCall, protection, author))
@@ -66,9 +66,9 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
     const draft = { ...attempt.offer(), author, protections, skipped: await attempt.findSkipped() };
     const rows = await describeChanges(store, draft.records, estate.config.compatibility);
     const proposal = draftProposal(draft, rows, 'overridden');
-    annotateAudit({ [AUDIT_PROPOSAL]: proposal.id });
+    annotateAudit({ [PROPOSAL_ANNOTATION]: proposal.id });
     const record = buildProposalWrite(proposal, { type: 'proposal.overridden', by: principal.sub });
-    return await attempt.commit({ passes: protections.map(toPass) }, record);
+    return await attempt.commit({ passes: protections.map(toProtectionExemption) }, record);
   }
 
   /**
@@ -76,7 +76,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
    * caller, or if the caller is the CI job of a repository whose reviews it accepts.
    */
   async function retryHeldWrite<R>(
-    attempt: WriteAttempt<R>,
+    attempt: GatedWrite<R>,
     request: CallerRequest,
     heldError: HeldError,
   ): Promise<R> {
@@ -85,12 +85,12 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
     const protections = await readProtections(store, heldError.protections, person);
     const { repository } = attempt.offer();
     const via = repository && isTrustedToApply(principal, repository) ? repository.id : undefined;
-    const passes = protections.flatMap((protection): ProtectionPass[] => {
-      if (via !== undefined && protection.via === via) return [toPass(protection)];
-      const only = ROUTINE_WRITE_KINDS.filter((kind) =>
-        isListedPerson(listTrustedUsers(protection, kind), protection, person),
+    const passes = protections.flatMap((protection): ProtectionExemption[] => {
+      if (via !== undefined && protection.via === via) return [toProtectionExemption(protection)];
+      const only = APPROVAL_EXEMPT_WRITE_KINDS.filter((kind) =>
+        isListedPerson(listApprovalExemptUsers(protection, kind), protection, person),
       );
-      return only.length > 0 ? [{ ...toPass(protection), only }] : [];
+      return only.length > 0 ? [{ ...toProtectionExemption(protection), only }] : [];
     });
     const outcome = passes.length === 0 ? heldError : await catchHeldError(attempt.commit({ passes }));
     if (!(outcome instanceof HeldError)) return outcome;
@@ -115,7 +115,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
   };
 }
 
-export function toPass({ id, tick }: ProtectionRecord): ProtectionPass {
+export function toProtectionExemption({ id, tick }: ProtectionRecord): ProtectionExemption {
   return { id, tick };
 }
 
@@ -126,7 +126,7 @@ export function toPass({ id, tick }: ProtectionRecord): ProtectionPass {
  */
 async function findHoldingProtections(
   store: Pick<EstateStore, 'listProtections'>,
-  { commit }: Pick<WriteAttempt<unknown>, 'commit'>,
+  { commit }: Pick<GatedWrite<unknown>, 'commit'>,
   caller: Person,
 ): Promise<ProtectionRecord[]> {
   return await readProtections(
@@ -147,7 +147,8 @@ async function readProtections(
 }
 
 export function annotateHeldWrite(protections: readonly ProtectionRecord[], caller: Person): void {
-  if (protections.length > 0) annotateAudit({ [AUDIT_PROTECTIONS]: protections.map(({ id }) => id).join() });
+  if (protections.length > 0)
+    annotateAudit({ [PROTECTIONS_ANNOTATION]: protections.map(({ id }) => id).join() });
   const creators = new Set(protections.flatMap((protection) => listTokenCreators(protection, caller)));
-  if (creators.size > 0) annotateAudit({ [AUDIT_COUNTS_AS]: [...creators].join() });
+  if (creators.size > 0) annotateAudit({ [ATTRIBUTED_USERS_ANNOTATION]: [...creators].join() });
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { HeldError, type ProtectionRecord } from '@colonnade/estate-store';
-import type { WriteAttempt } from '../estate/pipeline-types.ts';
+import type { GatedWrite } from '../estate/pipeline-types.ts';
 import { describeHeldWrite } from './held-message.ts';
 
 const CREATED_TICK = 10;
@@ -22,7 +22,7 @@ const PROTECTIONS = ['prod', 'pay'].map(
 
 function buildRefusal({ sub = 'sender', tick = 1, minion = 'web-1', heldBy = ['prod'] }): string {
   const records = [{ kind: 'inventory', master: 'm1', id: minion, after: {} }];
-  const attempt = { actor: {}, offer: () => ({ records }) } as unknown as WriteAttempt<unknown>;
+  const attempt = { actor: {}, offer: () => ({ records }) } as unknown as GatedWrite<unknown>;
   return describeHeldWrite(new HeldError(heldBy), PROTECTIONS, attempt, {
     tokens: [{ id: 'ab12', sub, tick }],
   });

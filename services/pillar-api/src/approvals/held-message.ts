@@ -1,7 +1,7 @@
 import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
-import { filterByKind, type WriteAttempt } from '../estate/pipeline-types.ts';
+import { filterChangesByKind, type GatedWrite } from '../estate/pipeline-types.ts';
 import { formatShellCommand } from '../estate/shell-command.ts';
-import { getKnownName, type Person } from './people.ts';
+import { getNameIfCredentialAccepted, type Person } from './people.ts';
 
 /**
  * Says what was held and how to proceed. Released clients match "held by the protection NAME." in it.
@@ -10,13 +10,15 @@ import { getKnownName, type Person } from './people.ts';
 export function describeHeldWrite(
   error: HeldError,
   protections: readonly ProtectionRecord[],
-  { actor, offer }: WriteAttempt<unknown>,
+  { actor, offer }: GatedWrite<unknown>,
   caller: Person,
 ): string {
   const refusal = `${error.message}. Nothing was written`;
   if (actor.request?.isReviewable)
     return `${refusal}. Propose it with --propose and --reason (?propose=true)`;
-  const inventory = filterByKind(offer().records, 'inventory').find(({ after }) => after !== undefined);
+  const inventory = filterChangesByKind(offer().records, 'inventory').find(
+    ({ after }) => after !== undefined,
+  );
   if (inventory === undefined)
     return `${refusal}. Only users trusted by the protection can do this; "colonnade protection list" shows them`;
   const { master, id } = inventory;
@@ -32,7 +34,7 @@ function buildTrustCommand(protection: ProtectionRecord, sender: Person): string
   const [{ id, sub }] = sender.tokens;
   const args = [protection.id, `${sub}:inventories`];
   const options = [
-    ...(getKnownName(protection, sender) === undefined ? ['--token', id] : []),
+    ...(getNameIfCredentialAccepted(protection, sender) === undefined ? ['--token', id] : []),
     '--propose',
     '--reason',
     'Accept its inventories',

@@ -6,7 +6,7 @@ import { createEffectsTally } from '../effects/tally.ts';
  * Describes the memberships that `COMPATIBILITY=0.4` leaves out of the effects. Approvers must still see them, because
  * they can decide which states a minion gets.
  */
-export function createMembershipNotes(): {
+export function createMembershipNoteCollector(): {
   add(minion: string, joined: readonly PillarComparison[]): void;
   result(): string[];
 } {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { joinOutline, rootTarget } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { describePillar } from './describe.ts';
+import { describePillarChange } from './describe.ts';
 import { summarizeChanges } from './draft.ts';
 import { viewChanges } from './proposal.ts';
 
@@ -14,7 +14,7 @@ function buildDraft(name: string, outline: object, hidden = false): PillarDraft 
 
 test('a moved pillar is a move and a diff, and a removal marker does not make it a secret', () => {
   const fields = { port: { '!remove': null } };
-  const rows = describePillar(
+  const rows = describePillarChange(
     buildDraft('app', fields),
     buildDraft('app2', { ...fields, mail: { '!secret-ref': 'mail' } }),
   );
@@ -28,7 +28,11 @@ test('a moved pillar is a move and a diff, and a removal marker does not make it
 });
 
 test('in the form of 0.4, a move still shows that its pillar is no longer hidden', () => {
-  const rows = describePillar(buildDraft('app', { port: 1 }, true), buildDraft('app2', { port: 1 }), '0.4');
+  const rows = describePillarChange(
+    buildDraft('app', { port: 1 }, true),
+    buildDraft('app2', { port: 1 }),
+    '0.4',
+  );
   assert.deepEqual(
     rows.map(({ op, path }) => `${op} ${path}`),
     ['delete app', 'create app2', 'update app2 (hidden)'],
@@ -37,7 +41,7 @@ test('in the form of 0.4, a move still shows that its pillar is no longer hidden
 
 test('the source of a move is stored outside its row, so that earlier releases can still show the proposal', () => {
   const stored = JSON.parse(
-    JSON.stringify(summarizeChanges(describePillar(buildDraft('app', {}), buildDraft('app2', {})))),
+    JSON.stringify(summarizeChanges(describePillarChange(buildDraft('app', {}), buildDraft('app2', {})))),
   );
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'app2 (moved from base app)' };
   assert.deepEqual(stored.changes, [row]);
@@ -47,7 +51,7 @@ test('the source of a move is stored outside its row, so that earlier releases c
 test('neither form of a move shows a value that is becoming secret', () => {
   const after = buildDraft('app2', { password: { '!sealed': '00000000000a' } });
   for (const compatibility of [undefined, '0.4'] as const) {
-    const rows = describePillar(buildDraft('app', { password: 'hunter2' }), after, compatibility);
+    const rows = describePillarChange(buildDraft('app', { password: 'hunter2' }), after, compatibility);
     assert.doesNotMatch(JSON.stringify(rows), /hunter2/u, `COMPATIBILITY=${compatibility}`);
   }
 });

@@ -1,6 +1,6 @@
 import { BOOTSTRAP_SUB, type SignInSettings } from '@colonnade/contracts';
 import {
-  listTrustedUsers,
+  listApprovalExemptUsers,
   type PillarDraft,
   type PillarRecord,
   type ProtectionRecord,
@@ -12,13 +12,13 @@ import { getTokenHolder } from '../auth/person.ts';
 import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
-import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import { listRecipeSources } from '../generated-values/slots.ts';
-import { isInList, toPillarForm } from '../git/file-form.ts';
-import { listSupplierNames } from '../git/file-secrets.ts';
+import { isPathInsideList, toPillarFileForm } from '../git/file-form.ts';
+import { listSecretSupplierNames } from '../git/file-secrets.ts';
 import { getFieldAt, getSecretId, listSecretMarkers } from '../git/secret-markers.ts';
 import { describeCoverageChange } from './coverage.ts';
-import { getKnownName } from './people.ts';
+import { getNameIfCredentialAccepted } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
 // Warnings that a reviewer needs in addition to the changes and their effects.
@@ -40,7 +40,7 @@ export async function buildProposalNotes(
 ): Promise<string[]> {
   const { store } = deps.estate;
   const notes = new Set(renames);
-  for (const name of listSupplierNames(fileSecrets))
+  for (const name of listSecretSupplierNames(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
   for (const { kind, id, before, after } of records) {
     if (kind === 'authority')
@@ -51,7 +51,7 @@ export async function buildProposalNotes(
     for (const note of after ? await buildProtectionNotes(deps, { ...after, createdTick }) : [])
       notes.add(note);
   }
-  for (const { before, after, deferred, isPurged, purgesHistory } of filterByKind(records, 'pillar')) {
+  for (const { before, after, deferred, isPurged, purgesHistory } of filterChangesByKind(records, 'pillar')) {
     const pillar = after ?? before;
     if (isPurged) notes.add(PURGE_NOTE);
     if (purgesHistory) notes.add(HISTORY_PURGE_NOTE);
@@ -70,9 +70,9 @@ export async function buildProposalNotes(
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
 function buildPlainValueNotes(before: PillarDraft, after: PillarDraft): string[] {
-  const { form } = toPillarForm(after);
-  return listSecretMarkers(toPillarForm(before).form)
-    .filter(({ path }) => !isInList(path) && typeof (getFieldAt(form, path) ?? null) !== 'object')
+  const { form } = toPillarFileForm(after);
+  return listSecretMarkers(toPillarFileForm(before).form)
+    .filter(({ path }) => !isPathInsideList(path) && typeof (getFieldAt(form, path) ?? null) !== 'object')
     .map(
       ({ path }) =>
         `${describeFieldPath(path, before.name)} in ${describePillarenv(before.pillarenv)} replaces a secret with a plain value. It will be stored unencrypted, and stays in git's history.`,
@@ -103,7 +103,7 @@ export async function buildProtectionNotes(
 ): Promise<string[]> {
   const { approvers, approvals, trusted, onCall } = protection;
   const hasSignIn = signInSettings?.people !== undefined;
-  const names = new Set([...(hasSignIn ? [] : approvers), ...listTrustedUsers(protection), ...onCall]);
+  const names = new Set([...(hasSignIn ? [] : approvers), ...listApprovalExemptUsers(protection), ...onCall]);
   const tokens = (await estate.store.listTokens()).filter(
     (token) => !isSignIn(token) && isTokenLive(token, Date.now()),
   );
@@ -112,7 +112,7 @@ export async function buildProtectionNotes(
     const holder = getTokenHolder(token);
     const creatorSuffix = holder.tokens[1] === undefined ? '' : ` (created by ${holder.tokens[1].sub})`;
     const status =
-      getKnownName(protection, holder) === undefined
+      getNameIfCredentialAccepted(protection, holder) === undefined
         ? `does not count as ${token.sub} until the protection lists it`
         : `counts as ${token.sub}`;
     return `Token ${token.id}${creatorSuffix} ${status}.`;

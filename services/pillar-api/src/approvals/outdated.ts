@@ -1,9 +1,9 @@
 // Compares an open proposal with the writes that came after it. Nothing is stored, so the result is always current.
 import {
   type ChangeRow,
-  type Compatibility,
+  type CompatibilityRelease,
   type Outline,
-  type ProposalRow,
+  type ProposalChangeRow,
   type ProposalView,
   parseEnv,
 } from '@colonnade/contracts';
@@ -17,7 +17,7 @@ import {
   parseProposedWrite,
   type RecordsWithHistory,
 } from '@colonnade/estate-store';
-import { buildChangeView, formatInlineChange } from '@colonnade/value/changes';
+import { buildValueChangeDisplay, formatInlineChange } from '@colonnade/value/changes';
 import { formatReference, type PathStep } from '@colonnade/value/outline';
 import { readMinions, readStoredPillars } from '../effects/estate-diff.ts';
 import { batchKeys } from '../effects/key-batches.ts';
@@ -26,12 +26,12 @@ import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
 import type { ProposalContent } from '../estate/pipeline-types.ts';
-import { readOwnPillars } from '../generated-values/find-slots.ts';
-import { isGenerated } from '../generated-values/slots.ts';
+import { readMinionScopePillars } from '../generated-values/find-slots.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { REGISTRAR } from '../minions/register-minion.ts';
-import { compareRecords } from '../pipeline/records.ts';
-import { describeChanges, describePillar } from './describe.ts';
+import { AUTO_REGISTRATION_AUTHOR } from '../minions/register-minion.ts';
+import { buildRecordChanges } from '../pipeline/records.ts';
+import { describeChanges, describePillarChange } from './describe.ts';
 import { readEmergencyIds } from './emergencies.ts';
 import { type Proposal, viewProposal } from './proposal.ts';
 import { isOnlyRotated, replayEdits } from './replay.ts';
@@ -40,21 +40,22 @@ type Store = Estate['store'];
 export type OutdatedReason = NonNullable<ProposalView['outdated']>;
 
 /** A pillar that has changed without making the proposal outdated. `outline` is set if the proposal edits it. */
-export type OvertakenPillar = { present: PillarRecord; outline?: Outline };
+export type CompatiblyChangedPillar = { present: PillarRecord; outline?: Outline };
 
 export type ProposalFreshness =
   | { outdated: OutdatedReason }
-  | { outdated?: undefined; overtaken: ReadonlyMap<string, OvertakenPillar> };
+  | { outdated?: undefined; overtaken: ReadonlyMap<string, CompatiblyChangedPillar> };
 
 /** How many later versions to search for the one that made a proposal outdated. */
 const MAX_VERSIONS_SEARCHED = 100;
 const MAX_NOTES = 10;
 
 /** Returns a proposal's view, which says whether it is outdated. */
-export async function viewCurrentProposal(store: Store, proposal: Proposal): Promise<ProposalView> {
+export async function viewProposalWithFreshness(store: Store, proposal: Proposal): Promise<ProposalView> {
   const view = viewProposal(proposal);
   const text = proposal.state === 'open' ? await store.getProposalContent(proposal.id) : undefined;
-  const content = text === undefined ? undefined : await withRegistrations(store, parseProposedWrite(text));
+  const content =
+    text === undefined ? undefined : await withAutoRegisteredMinions(store, parseProposedWrite(text));
   const { outdated } = content === undefined ? {} : await compareWithCurrent(store, proposal, content);
   return outdated === undefined ? view : { ...view, waiting: false, outdated };
 }
@@ -68,8 +69,8 @@ export async function describeChangesFromBase(
   store: Store,
   { mutations }: ProposalContent,
   canReadAll: boolean,
-  compatibility: Compatibility,
-): Promise<ProposalRow[]> {
+  compatibility: CompatibilityRelease,
+): Promise<ProposalChangeRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
   for (const mutation of mutations) {
     const pid = getExistingPid(mutation);
@@ -79,7 +80,7 @@ export async function describeChangesFromBase(
       pillars.set(pid, canReadAll ? await store.getPillar(pid) : undefined);
     else if (base.op !== 'delete') pillars.set(pid, base);
   }
-  return await describeChanges(store, await compareRecords(store, mutations, { pillars }), compatibility);
+  return await describeChanges(store, await buildRecordChanges(store, mutations, { pillars }), compatibility);
 }
 
 /**
@@ -94,7 +95,8 @@ export async function buildOutdatedNotes(store: Store, { mutations }: ProposalCo
     const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
     if (current === undefined || tick === undefined || tick === current.tick) continue;
     const base = await store.getVersion(current.pid, tick);
-    if (base !== undefined && !base.purged) notes.push(...describePillar(base, current).map(buildRowNote));
+    if (base !== undefined && !base.purged)
+      notes.push(...describePillarChange(base, current).map(buildRowNote));
     if (notes.length > MAX_NOTES) return [...notes.slice(0, MAX_NOTES), 'Other values have changed too.'];
   }
   return notes;
@@ -102,7 +104,7 @@ export async function buildOutdatedNotes(store: Store, { mutations }: ProposalCo
 
 function buildRowNote(row: ChangeRow): string {
   const { op, path, scope, secret } = row;
-  const values = secret || op === 'delete' ? '' : formatInlineChange(buildChangeView(row));
+  const values = secret || op === 'delete' ? '' : formatInlineChange(buildValueChangeDisplay(row));
   const verb = { create: 'added to', update: 'changed in', delete: 'removed from' }[op];
   return `Since this was proposed, ${path} was ${verb} ${scope}${values === '' ? '.' : `: ${values}`}`;
 }
@@ -111,15 +113,19 @@ function buildRowNote(row: ChangeRow): string {
  * A new host may boot before its proposal is applied, and its master then registers it. As long as that record is
  * empty, the proposal updates it instead of creating one.
  */
-export async function withRegistrations(store: Store, content: ProposalContent): Promise<ProposalContent> {
+export async function withAutoRegisteredMinions(
+  store: Store,
+  content: ProposalContent,
+): Promise<ProposalContent> {
   const isNew = (mutation: Mutation) => mutation.kind === 'minion.put' && mutation.expect === 'absent';
   const keys = content.mutations.filter(isNew).flatMap((mutation) => getMutatedMinionKey(mutation) ?? []);
   const ticks = new Map<string | undefined, number>();
   const paths = new Set<string>();
   for await (const batch of batchKeys(keys))
     for (const [key, minion] of await store.pickMinions(batch)) {
-      if (minion?.registeredBy !== REGISTRAR || getExplicitCollections(minion).length > 0) continue;
-      if (!(await readOwnPillars(store, minion)).every(isGenerated)) continue;
+      if (minion?.registeredBy !== AUTO_REGISTRATION_AUTHOR || getExplicitCollections(minion).length > 0)
+        continue;
+      if (!(await readMinionScopePillars(store, minion)).every(isMinionGeneratedPillar)) continue;
       ticks.set(key, minion.tick);
       paths.add(getMinionPath(minion));
     }
@@ -151,7 +157,7 @@ export async function compareWithCurrent(
     store,
     mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
   );
-  const overtaken = new Map<string, OvertakenPillar>();
+  const overtaken = new Map<string, CompatiblyChangedPillar>();
   for (const mutation of mutations) {
     const pid = getExistingPid(mutation);
     const key = getMutatedMinionKey(mutation);
@@ -179,7 +185,7 @@ async function comparePillar(
   mutation: Mutation,
   present: PillarRecord | undefined,
   canReplay: boolean,
-): Promise<OutdatedReason | OvertakenPillar | undefined> {
+): Promise<OutdatedReason | CompatiblyChangedPillar | undefined> {
   const pid = getExistingPid(mutation) ?? '';
   const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
   if (tick === undefined || tick === (present ?? (await store.getVersion(pid)))?.tick) return undefined;
@@ -190,7 +196,7 @@ async function comparePillar(
     };
 
   /** @returns the path of the conflict, if there is one */
-  const checkVersion = (version: PillarRecord): readonly PathStep[] | OvertakenPillar => {
+  const checkVersion = (version: PillarRecord): readonly PathStep[] | CompatiblyChangedPillar => {
     if (version.name !== base.name || version.pillarenv !== base.pillarenv) return [];
     const isRotated = isOnlyRotated(base, version);
     if (mutation.kind === 'pillar.delete' || mutation.kind === 'pillar.purge')

@@ -1,7 +1,7 @@
 // How a protection sees a person. An admin can create a token under any name, so a token's creator can disqualify it,
 // but never gives it any authority.
 import type { ProtectionRecord } from '@colonnade/estate-store';
-import { type CredentialLink, isSameIdentity, listPersonNames, type Person } from '../auth/person.ts';
+import { type CredentialChainLink, isSameIdentity, listPersonNames, type Person } from '../auth/person.ts';
 
 export type { Person };
 
@@ -11,7 +11,7 @@ type TokenPolicy = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
  * Returns the person's name if the protection knows their credential. It knows all sign-ins, the tokens that are older
  * than itself, the tokens that it lists, and any tokens that these create under their own name.
  */
-export function getKnownName(protection: TokenPolicy, person: Person): string | undefined {
+export function getNameIfCredentialAccepted(protection: TokenPolicy, person: Person): string | undefined {
   const name = getPersonName(person);
   const chain = getCredentialChain(protection, person);
   return chain.some((link) => isAccepted(protection, link)) && chain.every(({ sub }) => sub === name)
@@ -21,7 +21,7 @@ export function getKnownName(protection: TokenPolicy, person: Person): string | 
 
 /** Whether the protection knows the person's credential, and `names` includes them. */
 export function isListedPerson(names: readonly string[], protection: TokenPolicy, person: Person): boolean {
-  const name = getKnownName(protection, person);
+  const name = getNameIfCredentialAccepted(protection, person);
   return name !== undefined && names.includes(name);
 }
 
@@ -51,11 +51,11 @@ export function getPersonName({ tokens: [ownToken] }: Person): string {
 }
 
 /** Returns a credential and its creators, up to the first one that the protection accepts in its own right. */
-function getCredentialChain(protection: TokenPolicy, { tokens }: Person): readonly CredentialLink[] {
+function getCredentialChain(protection: TokenPolicy, { tokens }: Person): readonly CredentialChainLink[] {
   const last = tokens.findIndex((link) => isAccepted(protection, link));
   return last < 0 ? tokens : tokens.slice(0, last + 1);
 }
 
-function isAccepted({ createdTick, tokens }: TokenPolicy, { id, tick }: CredentialLink): boolean {
+function isAccepted({ createdTick, tokens }: TokenPolicy, { id, tick }: CredentialChainLink): boolean {
   return tick < createdTick || tokens.includes(id);
 }

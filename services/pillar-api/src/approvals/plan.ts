@@ -1,4 +1,4 @@
-import { ColonnadeError, type Compatibility, LIMITS, startCall } from '@colonnade/contracts';
+import { ColonnadeError, type CompatibilityRelease, LIMITS, startCall } from '@colonnade/contracts';
 import {
   type Clock,
   type Mutation,
@@ -8,14 +8,19 @@ import {
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { getExistingPid, getNewValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ChangeOutcome, ChangeRequest, EntryPoint, ProposalContent } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import type {
+  ChangeEntryPoint,
+  ChangeEvaluation,
+  ChangeRequest,
+  ProposalContent,
+} from '../estate/pipeline-types.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { findScopesUsingAuthority } from '../generated-values/rotate-authority.ts';
 import { computePlanDigest } from '../git/report.ts';
-import type { Kms } from '../kms/kms.ts';
-import { toReviewedProtection } from './emergencies.ts';
-import { type ApprovalFacts, previewFacts } from './facts.ts';
-import { compareWithCurrent, type OvertakenPillar, withRegistrations } from './outdated.ts';
+import type { KmsClient } from '../kms/kms.ts';
+import { omitUnacknowledgedAdditions } from './emergencies.ts';
+import { type ProtectedMinionEffects, previewProtectedMinionEffects } from './facts.ts';
+import { type CompatiblyChangedPillar, compareWithCurrent, withAutoRegisteredMinions } from './outdated.ts';
 import { getPersonName, isApprover, isSamePerson, type Person } from './people.ts';
 import { findGitOnlyRefusal, listAuthors, type Proposal } from './proposal.ts';
 import { toStoredValue } from './replay.ts';
@@ -29,8 +34,8 @@ export type PlannedProposal = {
   content: ProposalContent;
   change: ChangeRequest;
   /** Undefined if the proposal is outdated, and so is `facts`. */
-  outcome: ChangeOutcome | undefined;
-  facts?: ApprovalFacts;
+  outcome: ChangeEvaluation | undefined;
+  facts?: ProtectedMinionEffects;
   digest: string;
   needs: ApprovalRequirement[];
   /**
@@ -42,10 +47,10 @@ export type PlannedProposal = {
 
 export type ReplayDeps = {
   estate: Estate;
-  kms: Pick<Kms, 'changeFields' | 'listAuthorities'>;
+  kms: Pick<KmsClient, 'changeFields' | 'listAuthorities'>;
   config: { requestBudgetMs: number };
 };
-type Deps = ReplayDeps & { references: ReferenceCache; config: { compatibility?: Compatibility } };
+type Deps = ReplayDeps & { references: ReferenceCache; config: { compatibility?: CompatibilityRelease } };
 
 /**
  * @param emergencies those that are not acknowledged yet
@@ -57,10 +62,10 @@ export async function planProposal(
   emergencies: readonly Proposal[],
 ): Promise<PlannedProposal> {
   const { store } = deps.estate;
-  const { clock } = await readChanges(store, undefined);
+  const { clock } = await readClockAndChangedKeys(store, undefined);
   const text = await store.getProposalContent(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw createNotOpenError(proposal);
-  const stored = await withRegistrations(
+  const stored = await withAutoRegisteredMinions(
     store,
     await withAuthorityScopes(store, parseProposedWrite<ProposalContent>(text)),
   );
@@ -86,7 +91,9 @@ export async function planProposal(
   const content = await catchRefusal(replayMutations(deps, stored, freshness.overtaken));
   if (content instanceof ColonnadeError) return await buildOutdatedPlan(content.message);
   const change = toChange(proposal, content);
-  const preview = await catchRefusal(previewFacts(deps, change, proposal.since ?? clock.tick));
+  const preview = await catchRefusal(
+    previewProtectedMinionEffects(deps, change, proposal.since ?? clock.tick),
+  );
   if (preview instanceof ColonnadeError) {
     // The store's error for staged changes mentions an import, which would be confusing here.
     const isStaged = content.staged !== undefined && preview.code === 'precondition_failed';
@@ -105,7 +112,7 @@ export async function planProposal(
       ? computePlanDigest([text], effects, held)
       : computePlanDigest([text, facts.hash], undefined, held);
   const needs = held.map((protection) =>
-    computeApprovalRequirement(toReviewedProtection(protection, emergencies), proposal, digest),
+    computeApprovalRequirement(omitUnacknowledgedAdditions(protection, emergencies), proposal, digest),
   );
   return { clock, content, change, outcome, facts, digest, problem, needs };
 }
@@ -126,7 +133,7 @@ function toChange({ author }: Proposal, content: ProposalContent): ChangeRequest
 export async function replayMutations(
   { kms, config }: ReplayDeps,
   content: ProposalContent,
-  overtaken: ReadonlyMap<string, OvertakenPillar>,
+  overtaken: ReadonlyMap<string, CompatiblyChangedPillar>,
 ): Promise<ProposalContent> {
   const mutations: Mutation[] = [];
   for (const mutation of content.mutations) {
@@ -141,7 +148,7 @@ export async function replayMutations(
   return { ...content, mutations };
 }
 
-function findSizeRefusal({ pathCount }: ApprovalFacts): ColonnadeError | undefined {
+function findSizeRefusal({ pathCount }: ProtectedMinionEffects): ColonnadeError | undefined {
   if (pathCount <= LIMITS.proposalPaths) return undefined;
   const reason = `the proposal changes more than ${LIMITS.proposalPaths} paths in the pillars of protected minions`;
   return new ColonnadeError(
@@ -151,7 +158,7 @@ function findSizeRefusal({ pathCount }: ApprovalFacts): ColonnadeError | undefin
 }
 
 /** Infers the entry point of a proposal made before 0.4.0, which has no `door` field. */
-function guessEntryPoint({ mutations, staged, isForced }: ProposalContent): EntryPoint {
+function guessEntryPoint({ mutations, staged, isForced }: ProposalContent): ChangeEntryPoint {
   if (staged !== undefined) return isForced ? 'import' : 'git';
   const hasKind = (kind: string) => mutations.some((mutation) => mutation.kind.startsWith(kind));
   if (hasKind('minion.delete')) return 'minion';

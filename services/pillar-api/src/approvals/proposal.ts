@@ -29,7 +29,7 @@ export function listAuthors({ author, fileSecrets }: Proposal): Person[] {
   return [author, ...(fileSecrets?.suppliers ?? [])];
 }
 
-export function isWaiting({ state, ended, isForGit }: Proposal): boolean {
+export function isAwaitingReview({ state, ended, isForGit }: Proposal): boolean {
   return state === 'open' ? !isForGit : state === 'overridden' && ended === undefined;
 }
 
@@ -108,7 +108,7 @@ export function viewProposal(proposal: Proposal): ProposalView {
   return {
     id,
     state,
-    waiting: isWaiting(proposal),
+    waiting: isAwaitingReview(proposal),
     reason,
     author: getPersonName(proposal.author),
     created_at: toIsoTime(proposal.createdAtMs),

@@ -1,12 +1,12 @@
 import {
   ColonnadeError,
   isWholeSecret,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type ProposalPlan,
   readOutline,
 } from '@colonnade/contracts';
 import {
-  getDeferredStep,
+  getDeferredSecretStep,
   type Mutation,
   type PillarDraft,
   parseProposedWrite,
@@ -32,10 +32,10 @@ export async function listProposedSecrets(
   for (const mutation of mutations) {
     const versions = await readPillarVersions(store, mutation);
     // A deferred move has no ciphertext for its new place yet.
-    if (!versions?.after.isSecret || getDeferredStep(mutation)?.step === 'move') continue;
+    if (!versions?.after.isSecret || getDeferredSecretStep(mutation)?.step === 'move') continue;
     const { before, after } = versions;
     if (
-      !getDeferredStep(mutation) &&
+      !getDeferredSecretStep(mutation) &&
       (!hasChangedSecrets(before, after) || onlyRemovesSecrets(before, after))
     )
       continue;
@@ -72,7 +72,7 @@ export async function readProposedPillar(
   const { store } = deps.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
-    throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordOptions('proposal'));
+    throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordErrorOptions('proposal'));
   const text = await store.getProposalContent(id);
   if (text === undefined)
     throw new ColonnadeError('conflict', 'the proposal is not open, so it no longer holds any values');

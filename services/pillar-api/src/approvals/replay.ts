@@ -16,7 +16,7 @@ import {
   toOrderedObject,
   type Value,
   type ValueObject,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value';
 import {
   buildGenerateMarker,
@@ -30,7 +30,7 @@ import {
   type PathStep,
   valueToOutline,
 } from '@colonnade/value/outline';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 
 type StoredValue = Pick<PillarRecord, 'value' | 'isSecret'>;
@@ -74,7 +74,7 @@ export function isOnlyRotated(base: StoredValue, current: StoredValue): boolean 
   const currentOutline = getOutline(current);
   return (
     baseOutline.hidden === currentOutline.hidden &&
-    valuesIdentical(
+    valuesEqualWithKeyOrder(
       createRotationMapper(baseOutline.value, currentOutline.value)(baseOutline.value),
       currentOutline.value,
     )
@@ -87,7 +87,7 @@ export function isOnlyRotated(base: StoredValue, current: StoredValue): boolean 
  * @throws ColonnadeError `value_invalid` | errors from crypto-kms
  */
 export async function toStoredValue(
-  kms: Pick<Kms, 'changeFields'>,
+  kms: Pick<KmsClient, 'changeFields'>,
   outline: Outline,
   { proposed, present }: { proposed: Value; present: PillarRecord },
   call: CallContext,
@@ -178,7 +178,7 @@ function mergeThreeWay(
 function hasReorderedKeys(base: ValueObject, proposed: ValueObject): boolean {
   const listSharedKeys = (mapping: ValueObject, other: ValueObject) =>
     listKeys(mapping).filter((key) => Object.hasOwn(other, key));
-  return !valuesIdentical(listSharedKeys(base, proposed), listSharedKeys(proposed, base));
+  return !valuesEqualWithKeyOrder(listSharedKeys(base, proposed), listSharedKeys(proposed, base));
 }
 
 function listKeys(mapping: ValueObject): string[] {
@@ -190,5 +190,5 @@ function hasFields(value: OptionalValue): value is ValueObject {
 }
 
 function isSame(a: OptionalValue, b: OptionalValue): boolean {
-  return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
+  return a === undefined || b === undefined ? a === b : valuesEqualWithKeyOrder(a, b);
 }

@@ -1,9 +1,9 @@
 import { ColonnadeError, LIMITS, type SignInSettings } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { ReviewedProtection } from './emergencies.ts';
+import type { ProtectionWithoutEmergencyAdditions } from './emergencies.ts';
 import {
-  getKnownName,
+  getNameIfCredentialAccepted,
   getPersonName,
   isApprover,
   isSamePerson,
@@ -30,7 +30,7 @@ export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
 export function findApprovalRefusal(
   reviewer: Reviewer,
   proposal: Proposal,
-  protections: readonly ReviewedProtection[],
+  protections: readonly ProtectionWithoutEmergencyAdditions[],
 ): OptionalRefusal {
   const { author } = proposal;
   const authors = listAuthors(proposal);
@@ -55,7 +55,9 @@ export function findApprovalRefusal(
       `the emergency change ${unreviewedProtection.awaits} edited the protection ${unreviewedProtection.id}. Until it is acknowledged, only the approvers and tokens from before it count, and you are not among them`,
     );
   const approvers = [...new Set(protections.flatMap((protection) => protection.approvers))].join(', ');
-  const olderProtection = protections.find((protection) => getKnownName(protection, person) === undefined);
+  const olderProtection = protections.find(
+    (protection) => getNameIfCredentialAccepted(protection, person) === undefined,
+  );
   const hint =
     olderProtection === undefined
       ? ''

@@ -1,6 +1,6 @@
 // Identifies secret fields and generated values for an approval, without decrypting them.
 import { hash } from 'node:crypto';
-import { type Authority, ENC_MARKER, joinOutline, readOutline } from '@colonnade/contracts';
+import { type CertificateAuthority, ENC_MARKER, joinOutline, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
@@ -20,7 +20,7 @@ import { listCertificateRecipes } from '../generated-values/slots.ts';
 const MAX_VERSIONS_SEARCHED = 100;
 const FIELD_ID_LENGTH = 12;
 
-export type SecretIds = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
+export type SecretVersionIdentifier = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
   /** Returns the tick at which a user last changed a pillar's secrets, or 0 if no one has since the proposal. */
   findReplacement(pillar: PillarRecord): Promise<number>;
 };
@@ -31,13 +31,13 @@ export type SecretIds = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
  * `since` counts too. So does the rotation step of a certificate's CA, which advances before the certificate is reissued.
  * @param editedPids the pids of the proposal's own pillars, whose later changes are replayed instead
  */
-export function createSecretIds(
+export function createSecretVersionIdentifier(
   store: Pick<EstateStore, 'listVersions' | 'readReasons'>,
   since: number,
   editedPids: ReadonlySet<string | undefined>,
-  listAuthorities: () => Promise<readonly Authority[]>,
-): SecretIds {
-  let authorities: readonly Authority[] | undefined;
+  listAuthorities: () => Promise<readonly CertificateAuthority[]>,
+): SecretVersionIdentifier {
+  let authorities: readonly CertificateAuthority[] | undefined;
   // Layers are compared by identity, so each record is converted only once.
   const identified = new WeakMap<PillarRecord, PillarRecord>();
 
@@ -78,7 +78,7 @@ export function createSecretIds(
   };
 }
 
-function withIds(outline: Value, replacedTick: number, authorities: readonly Authority[]): Value {
+function withIds(outline: Value, replacedTick: number, authorities: readonly CertificateAuthority[]): Value {
   const computeId = (...parts: Value[]) => hash('sha256', stringifyOrdered([replacedTick, ...parts]));
   return mapMarkers(outline, ({ tag, marker }) => {
     if (tag === '!sealed' && replacedTick > 0)

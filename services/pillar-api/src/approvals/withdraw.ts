@@ -1,7 +1,7 @@
 // Withdraws the proposals and approvals of a deleted token or a revoked person.
 
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
-import { createNamedActor, type EstateWrite } from '../estate/pipeline-types.ts';
+import { createRequestlessActor, type EstateWrite } from '../estate/pipeline-types.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import type { Person } from './people.ts';
 import { buildProposalWrite, endProposal, listAuthors, type Proposal } from './proposal.ts';
@@ -38,7 +38,7 @@ export async function withdrawProposals(
       const writes = (await findWrites()).slice(0, PROPOSALS_PER_WRITE);
       return {
         door: 'settings',
-        actor: createNamedActor(by),
+        actor: createRequestlessActor(by),
         mutations: [...leadingMutations, ...writes.flatMap((write) => write.mutations)],
         events: writes.flatMap((write) => write.events ?? []),
       };

@@ -2,7 +2,7 @@
 // and retention remove them here too.
 import {
   type ChangeRow,
-  type Compatibility,
+  type CompatibilityRelease,
   decodeTree,
   encodeOrdered,
   type ProposalView,
@@ -11,13 +11,13 @@ import {
 import type { Mutation, PillarVersion } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPastTargets } from '../auth/past-targets.ts';
+import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { getWrittenPid } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Proposal, ProposalTrace } from '../estate/stored-proposals.ts';
+import type { Proposal, ProposalWriteSummary } from '../estate/stored-proposals.ts';
 import { limitChangeRows } from '../git/change-rows.ts';
-import { describePillar } from './describe.ts';
+import { describePillarChange } from './describe.ts';
 import { viewChanges } from './proposal.ts';
 
 /** A trace is read with every list of proposals, so it must stay small. */
@@ -26,11 +26,11 @@ const MAX_ROW_CHARS = 8192;
 /** The suffix that a proposal adds to a path, for moves only in the form of 0.4.0. The rows from the history lack it. */
 const VERB_SUFFIX = / \((?:unseal|move|rename|restore)\)$/u;
 
-export function buildProposalTrace(
+export function buildProposalWriteSummary(
   mutations: readonly Mutation[],
   rows: readonly ChangeRow[],
   skipped: readonly string[] = [],
-): ProposalTrace {
+): ProposalWriteSummary {
   let chars = 0;
   return {
     pids: mutations.flatMap((mutation) => getWrittenPid(mutation) ?? []).slice(0, MAX_PILLARS),
@@ -50,14 +50,14 @@ export async function readWrittenChanges(
   store: Estate['store'],
   principal: Principal,
   proposal: Proposal,
-  compatibility: Compatibility,
+  compatibility: CompatibilityRelease,
 ): Promise<ProposalView['written']> {
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
   const canRead = await createPermissionFilter(principal, 'estate:read');
   const canReadAll = principal.access.estateWide.has('estate:read');
   const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
-  const pastTargets = createPastTargets(store, principal);
+  const pastTargets = createPastTargetLocator(store, principal);
   for (const pid of trace.pids) {
     const versions = await readVersionsAround(store, pid, writtenTick);
     if (versions === undefined) continue;
@@ -65,7 +65,7 @@ export async function readWrittenChanges(
       versions.map((version) => version && pastTargets.locateVersion(version)),
     );
     if (targets.every((version) => version === undefined || canRead(version)))
-      rows.push(...describePillar(...versions, compatibility));
+      rows.push(...describePillarChange(...versions, compatibility));
   }
   const changes = viewChanges(proposal);
   const getChangeKey = ({ kind, scope, path }: (typeof changes)[number]) =>

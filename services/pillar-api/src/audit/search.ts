@@ -3,14 +3,14 @@ import { type Bus, isNoResponders, isNotPermitted, isTimeout } from '@colonnade/
 import {
   type AuditCursor,
   auditSearch,
-  auditSearchCopy,
+  auditSearchLogCopy,
   type CallContext,
   ColonnadeError,
   formatAuditCursor,
   LIMITS,
   parseAuditCursor,
   remainingMs,
-  restartCall,
+  withNewDeadline,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
 
@@ -23,7 +23,7 @@ type SearchReply = z.output<typeof auditSearch.response>;
 type Page = Omit<SearchReply, 'position'>;
 type LogResult = { answer: SearchReply; cursor: AuditCursor };
 
-const ENDPOINTS = { first: auditSearch, copy: auditSearchCopy };
+const ENDPOINTS = { first: auditSearch, copy: auditSearchLogCopy };
 const OTHER_LOG = { first: 'copy', copy: 'first' } as const;
 const EMPTY_PAGE: Page = { items: [], unverified: 0 };
 
@@ -50,7 +50,7 @@ export async function searchAudit(
     bus,
     remainingSearch,
     otherCursor,
-    restartCall(getFailoverDelayMs(call), call),
+    withNewDeadline(getFailoverDelayMs(call), call),
   ).catch(
     // The request for the next page will retry with a fresh time budget.
     (): Page => ({ ...EMPTY_PAGE, next: formatAuditCursor(otherCursor) }),
@@ -131,7 +131,7 @@ async function continueInOtherLog(
   for (;;) {
     const limitMs = Math.min(LIMITS.auditSilenceMs, remainingMs(call));
     try {
-      return toPage(await queryLog(bus, search, cursor, restartCall(limitMs, call)));
+      return toPage(await queryLog(bus, search, cursor, withNewDeadline(limitMs, call)));
     } catch (error) {
       if (!(error instanceof ColonnadeError)) throw error;
       const isAbsent = isNoResponders(error.cause) || isNotPermitted(error.cause);

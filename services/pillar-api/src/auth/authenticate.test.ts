@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GRANT_LIFETIME_S, kmsDeleteReader } from '@colonnade/contracts';
+import { GRANT_LIFETIME_S, kmsDeleteGrantKey } from '@colonnade/contracts';
 import { decodeJwt, SignJWT } from 'jose';
 import { createGrantSigner } from './authenticate.ts';
 
@@ -13,7 +13,7 @@ test('a grant has the exact lifetime even if the clock ticks over to the next se
   });
   const message = { token_id: 'abcdefgh' };
   const { grant } = await createGrantSigner({ token: 'any', tokenId: 'abcdefgh', sub: 'ann' })(
-    kmsDeleteReader,
+    kmsDeleteGrantKey,
     message,
   );
   const { iat = 0, exp = 0 } = decodeJwt(grant);

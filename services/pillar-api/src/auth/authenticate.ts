@@ -2,7 +2,7 @@ import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import {
   BOOTSTRAP_SUB,
   ColonnadeError,
-  computeGrantResource,
+  computeGrantRequestDigest,
   deriveGrantKey,
   GRANT_AUDIENCE,
   GRANT_LIFETIME_S,
@@ -21,7 +21,7 @@ import type { z } from 'zod';
 import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
 import { looksLikeJwt, type OidcVerifier } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
-import type { Access } from './rights.ts';
+import type { CallerAccess } from './rights.ts';
 import type { createTokenUseRecorder } from './token-use.ts';
 import {
   extractToken,
@@ -32,7 +32,7 @@ import {
 
 type AuthStore = Pick<EstateStore, 'getToken' | 'getBranch' | 'listCollections'>;
 
-export type Authenticator = {
+export type AuthenticationDeps = {
   store: AuthStore;
   /** Undefined if only API tokens are accepted. */
   oidc: OidcVerifier | undefined;
@@ -74,7 +74,7 @@ export type Principal = {
   estateWideRoles: readonly Role[];
   /** The permissions of all the caller's roles, including scoped ones. `requirePermissionOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
-  access: Access;
+  access: CallerAccess;
   withGrant: WithGrant;
   /** Set if the caller is a workload that presents its identity or is requesting its first one. */
   workload: WorkloadCredential | undefined;
@@ -96,7 +96,7 @@ const DUMMY_HASH = Buffer.alloc(32);
  * keys cannot be fetched
  */
 export async function authenticate(
-  authenticator: Authenticator,
+  authenticator: AuthenticationDeps,
   headers: Parameters<typeof extractToken>[0],
   nowMs: number,
 ): Promise<Principal> {
@@ -120,7 +120,7 @@ export async function authenticate(
  * @throws ColonnadeError `unauthorized`, including for a valid token that is not a sign-in
  */
 export async function authenticateCookie(
-  authenticator: Authenticator,
+  authenticator: AuthenticationDeps,
   token: string,
   nowMs: number,
 ): Promise<Principal> {
@@ -131,7 +131,7 @@ export async function authenticateCookie(
 }
 
 async function authenticateApiToken(
-  { store, recordUse, isBootstrapRetired }: Authenticator,
+  { store, recordUse, isBootstrapRetired }: AuthenticationDeps,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
@@ -224,7 +224,7 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
 /** Computes the permissions of these roles. Don't reuse the result across requests. */
 export function computeRights(
   heldRoles: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
-  tree: Access['tree'],
+  tree: CallerAccess['tree'],
 ): Pick<Principal, 'roles' | 'estateWideRoles' | 'permissions' | 'access'> {
   const { roles, scopedRoles: scoped, inventoriesOf } = heldRoles;
   const rolePermissions = getRolePermissions([...roles, ...scoped.map(({ role }) => role)]);
@@ -259,7 +259,10 @@ export function createGrantSigner(holder: { token: string; tokenId: string; sub:
     // Read the clock only once, or the grant could live a second too long.
     const nowS = Math.floor(Date.now() / 1000);
     try {
-      const grant = await new SignJWT({ act: endpoint.grant, res: computeGrantResource(endpoint, message) })
+      const grant = await new SignJWT({
+        act: endpoint.grant,
+        res: computeGrantRequestDigest(endpoint, message),
+      })
         .setProtectedHeader({ alg: 'HS256', kid: tokenId })
         .setAudience(GRANT_AUDIENCE)
         .setSubject(sub)

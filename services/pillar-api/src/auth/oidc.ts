@@ -1,18 +1,18 @@
 import {
   ColonnadeError,
   type GroupRole,
-  isSafeUrl,
+  isHttpsOrLoopbackUrl,
   type SignInIdentity,
   type SignInSettings,
   zWorkload,
 } from '@colonnade/contracts';
 import {
-  createIssuerKeys,
+  createIssuerKeyProvider,
   type GrantedRoles,
   mapClaimsToRoles,
   readGroupRoles,
   requireUserName,
-  type TokenWording,
+  type TokenErrorWording,
   tokenRejectedError,
   toUserName,
   verifyIssuerToken,
@@ -50,7 +50,7 @@ export type OidcVerifier = {
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
 };
 
-const TOKEN_WORDING: TokenWording = {
+const TOKEN_WORDING: TokenErrorWording = {
   subject: 'the bearer token',
   maxAge: 'OIDC_MAX_TOKEN_AGE_S',
   fewerGroups:
@@ -67,10 +67,10 @@ export function looksLikeJwt(token: string): boolean {
  * @throws ColonnadeError `misconfigured`
  */
 function createOidcVerifier(options: OidcOptions): OidcVerifier {
-  if (!isSafeUrl(options.issuer)) {
+  if (!isHttpsOrLoopbackUrl(options.issuer)) {
     throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http on localhost');
   }
-  const keys = createIssuerKeys(options.issuer);
+  const keys = createIssuerKeyProvider(options.issuer);
   const rules = {
     issuer: options.issuer,
     audience: options.audience,

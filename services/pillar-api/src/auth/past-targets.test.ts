@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
-import { createPastTargets } from './past-targets.ts';
+import { createPastTargetLocator } from './past-targets.ts';
 
 const createState = (parentId: string, tick: number, end?: { tick: number; isDeleted: boolean }) => ({
   record: { parentId, tick },
@@ -18,7 +18,9 @@ async function findParent(states: readonly object[], ...later: PillarVersion[]) 
     readStates: async (_table: string, id: string) => (id === 'cache' ? states : []),
     listVersions: async () => [first, ...later],
   } as unknown as EstateStore;
-  const past = createPastTargets(store, { access: { scoped: [{ role: 'viewer', collections: ['db'] }] } });
+  const past = createPastTargetLocator(store, {
+    access: { scoped: [{ role: 'viewer', collections: ['db'] }] },
+  });
   return (await past.locateVersion(first)).branch?.[1];
 }
 

@@ -1,7 +1,7 @@
 // A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
 import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
 import type { CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
-import type { Access, LocatedTarget } from './rights.ts';
+import type { CallerAccess, TargetWithAncestry } from './rights.ts';
 
 type Store = Pick<EstateStore, 'readStates' | 'listVersions'>;
 type CollectionState = RecordState<CollectionRecord>;
@@ -13,7 +13,7 @@ const VERSIONS_PAGE_SIZE = 100;
  * counts where it is now, and a deleted one under its last parent. If that is unknown, only a scope that names the
  * collection matches. The result caches what it reads, so use it for one request only.
  */
-export function createPastTargets(store: Store, { access }: { access: Pick<Access, 'scoped'> }) {
+export function createPastTargetLocator(store: Store, { access }: { access: Pick<CallerAccess, 'scoped'> }) {
   const statesById = new Map<string, readonly CollectionState[]>();
   const departuresByPid = new Map<string, readonly number[]>();
   const needsBranch = ({ tgtType }: ScopeTarget) =>
@@ -25,7 +25,7 @@ export function createPastTargets(store: Store, { access }: { access: Pick<Acces
     return findLastState(states, tick);
   }
 
-  async function locateAt(target: ScopeTarget, tick: number): Promise<LocatedTarget> {
+  async function locateAt(target: ScopeTarget, tick: number): Promise<TargetWithAncestry> {
     if (!needsBranch(target)) return target;
     const branch = [target.tgtId];
     let state = await readLastState(target.tgtId, tick);
@@ -36,7 +36,7 @@ export function createPastTargets(store: Store, { access }: { access: Pick<Acces
     return { ...target, branch };
   }
 
-  async function locateVersion(version: VersionMetadata): Promise<LocatedTarget> {
+  async function locateVersion(version: VersionMetadata): Promise<TargetWithAncestry> {
     const { pid, tgtId, tick, op } = version;
     if (!needsBranch(version) || op === 'delete' || (await readLastState(tgtId, tick)))
       return await locateAt(version, tick);

@@ -11,12 +11,12 @@ import { isRevocation } from './revocations.ts';
  * A credential and the tick at which it was created. Credentials from an issuer have tick 0, because the issuer vouches
  * for them. A bearer token has an empty ID.
  */
-export type CredentialLink = { id: string; sub: string; tick: number };
+export type CredentialChainLink = { id: string; sub: string; tick: number };
 
 /** The holder of a credential. Proposals store this, and 0.3.0 reads `tokens` and `identity` from them. */
 export type Person = {
   /** The credential itself, followed by the chain of credentials that created it. */
-  tokens: readonly [CredentialLink, ...CredentialLink[]];
+  tokens: readonly [CredentialChainLink, ...CredentialChainLink[]];
   /** The person who signed in, either to get this credential or to create it. */
   identity?: SignInIdentity | undefined;
   /** The roles of a credential from an issuer, which leaves no lasting record in the store. */
@@ -79,7 +79,7 @@ export async function buildCreatorChain(
   return JSON.stringify(last < 0 ? tokens : tokens.slice(0, last + 1));
 }
 
-export function isFromIssuer({ tick }: CredentialLink): boolean {
+export function isFromIssuer({ tick }: CredentialChainLink): boolean {
   return tick === 0;
 }
 

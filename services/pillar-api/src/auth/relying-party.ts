@@ -1,10 +1,10 @@
 // The OpenID Connect flows. The client keeps the PKCE verifier, so any process can finish a flow that another one
 // started.
-import { ColonnadeError, type PeopleSettings, type SignInPending } from '@colonnade/contracts';
+import { ColonnadeError, type PeopleSignInSettings, type SignInPending } from '@colonnade/contracts';
 import {
   fetchOidcDiscovery,
   ISSUER_TIMEOUT_MS,
-  type SignInProof,
+  type SignInTokens,
   sanitizeIssuerText,
   signInNotConfiguredError,
 } from '@colonnade/identity';
@@ -25,7 +25,7 @@ export type RelyingParty = ReturnType<typeof createRelyingParty>;
  * @param isFailing whether the issuer failed its last health check
  */
 export function createRelyingParty(
-  people: PeopleSettings,
+  people: PeopleSignInSettings,
   url: string,
   secret: string | undefined,
   logFailure: (reason: string) => void,
@@ -72,7 +72,7 @@ export function createRelyingParty(
       return await callIssuer((issuer) => client.buildAuthorizationUrl(issuer, parameters).href, isFailing());
     },
     /** @returns the issuer's tokens. The ID token's signature has not been verified yet */
-    async finishBrowser(callbackUrl: string, verifier: string): Promise<SignInProof> {
+    async finishBrowser(callbackUrl: string, verifier: string): Promise<SignInTokens> {
       checkRedirect(callbackUrl.split('?')[0] ?? '', 'callback_url');
       const checks: client.AuthorizationCodeGrantChecks = {
         pkceCodeVerifier: verifier,
@@ -95,7 +95,7 @@ export function createRelyingParty(
      * Polls the issuer once.
      * @returns the unverified tokens, or a pending status if the user has not confirmed yet
      */
-    async finishDevice(device_code: string, code_verifier: string): Promise<SignInProof | SignInPending> {
+    async finishDevice(device_code: string, code_verifier: string): Promise<SignInTokens | SignInPending> {
       requireDevice();
       return await callIssuer((issuer) =>
         client
@@ -110,7 +110,7 @@ function buildPkceParams(code_challenge: string) {
   return { code_challenge, code_challenge_method: 'S256' };
 }
 
-async function discover({ issuer, client_id }: PeopleSettings, secret: string | undefined) {
+async function discover({ issuer, client_id }: PeopleSignInSettings, secret: string | undefined) {
   const metadata = await fetchOidcDiscovery(issuer).catch((cause: Error) => {
     const reason = `pillar-api cannot read the OpenID configuration of ${issuer}`;
     throw new ColonnadeError('unavailable', `${reason}: ${cause.message}`, { cause });
@@ -145,7 +145,7 @@ function createClientAuth(secret: string | undefined): client.ClientAuth {
   };
 }
 
-function toSignInProof({ id_token, access_token }: client.TokenEndpointResponse): SignInProof {
+function toSignInProof({ id_token, access_token }: client.TokenEndpointResponse): SignInTokens {
   if (id_token !== undefined) return { token: id_token, accessToken: access_token };
   throw new ColonnadeError(
     'misconfigured',

@@ -47,7 +47,7 @@ export function requirePermission(
  * A request's permissions, and a count of the checks that its handler has made. See `assertScopeChecked` in
  * http/route.ts.
  */
-export type Access = {
+export type CallerAccess = {
   /** The permissions that apply to the whole estate. */
   estateWide: ReadonlySet<Permission>;
   scoped: readonly ScopedRole[];
@@ -60,8 +60,8 @@ export type Access = {
 
 type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 
-/** For a target from the past, `branch` replaces its position in today's tree. See `createPastTargets`. */
-export type LocatedTarget = ScopeTarget & { branch?: readonly string[] };
+/** For a target from the past, `branch` replaces its position in today's tree. See `createPastTargetLocator`. */
+export type TargetWithAncestry = ScopeTarget & { branch?: readonly string[] };
 
 /**
  * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
@@ -69,9 +69,9 @@ export type LocatedTarget = ScopeTarget & { branch?: readonly string[] };
  * @throws ColonnadeError `forbidden`
  */
 export async function requirePermissionOn(
-  { access }: { access: Access },
+  { access }: { access: CallerAccess },
   permission: Permission,
-  target: LocatedTarget,
+  target: TargetWithAncestry,
   hint = access.scoped.length === 0
     ? undefined
     : "the caller's roles are for other targets, collections or names",
@@ -93,7 +93,7 @@ export async function requirePermissionOn(
 }
 
 /** Returns the error of a permission check that fails, instead of throwing it. */
-export async function findDenial(check: () => Promise<void>): Promise<ColonnadeError | undefined> {
+export async function catchForbiddenError(check: () => Promise<void>): Promise<ColonnadeError | undefined> {
   try {
     await check();
     return undefined;
@@ -105,7 +105,7 @@ export async function findDenial(check: () => Promise<void>): Promise<ColonnadeE
 
 /** @throws ColonnadeError `forbidden` unless the caller may send this minion's inventory */
 export async function requireInventorySender(
-  { access }: { access: Access },
+  { access }: { access: CallerAccess },
   master: string,
   id: string,
 ): Promise<void> {
@@ -126,7 +126,7 @@ export function createInventoryOnlyError(master: string): ColonnadeError {
  * cover all names.
  */
 export function hasPermissionEverywhere(
-  { access }: { access: Access },
+  { access }: { access: CallerAccess },
   permission: Permission,
   name?: string,
 ): boolean {
@@ -144,9 +144,9 @@ export function hasPermissionEverywhere(
  * collection tree.
  */
 export async function createPermissionFilter(
-  { access }: { access: Access },
+  { access }: { access: CallerAccess },
   permission: Permission,
-): Promise<(target: LocatedTarget) => boolean> {
+): Promise<(target: TargetWithAncestry) => boolean> {
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return () => true;
   const roles = listScopedRolesWith(access, permission);
@@ -160,7 +160,7 @@ export async function createPermissionFilter(
   };
 }
 
-function listScopedRolesWith({ scoped }: Access, permission: Permission): readonly ScopedRole[] {
+function listScopedRolesWith({ scoped }: CallerAccess, permission: Permission): readonly ScopedRole[] {
   return scoped.filter(({ role }) => getRolePermissions([role]).has(permission));
 }
 
@@ -193,7 +193,7 @@ async function readTree(store: Tree): Promise<(id: string) => readonly string[]>
  * Requires an extra permission for pillar names that control Salt itself.
  * @throws ColonnadeError `forbidden`
  */
-export function requireNamePermission(
+export function requireSaltControlNamePermission(
   { permissions }: { permissions: ReadonlySet<Permission> },
   name: string,
 ): void {

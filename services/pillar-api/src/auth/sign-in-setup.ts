@@ -1,9 +1,9 @@
 import type { SignInSettings } from '@colonnade/contracts';
 import {
-  createSignInCheck,
+  createSignInVerifier,
   type IssuerProblems,
   readSignInSettings,
-  type SignInCheck,
+  type SignInVerifier,
 } from '@colonnade/identity';
 import { readPrivateText } from '@colonnade/service-kit';
 import { createRelyingParty, type RelyingParty } from './relying-party.ts';
@@ -11,7 +11,7 @@ import { createRelyingParty, type RelyingParty } from './relying-party.ts';
 export type SignInSetup = {
   /** Undefined if SIGN_IN_FILE is not set. */
   signInSettings: SignInSettings | undefined;
-  checkSignIn: SignInCheck;
+  checkSignIn: SignInVerifier;
   /** Filled in by the checks behind `health`. */
   issuerProblems: IssuerProblems;
   /** Undefined unless sign-in is configured for people. */
@@ -37,7 +37,7 @@ export function readSignInSetup(
   return {
     issuerProblems,
     signInSettings: settings,
-    checkSignIn: createSignInCheck(settings),
+    checkSignIn: createSignInVerifier(settings),
     relyingParty:
       settings?.people && createRelyingParty(settings.people, settings.url, secret, logFailure, isFailing),
   };

@@ -9,7 +9,7 @@ import {
 import { type EstateStore, isLiveTask } from '@colonnade/estate-store';
 import {
   createWorkloadVerifier,
-  type KeySet,
+  type KmsPublicKeyCache,
   looksLikeWorkloadToken,
   type WorkloadIdentity,
 } from '@colonnade/identity';
@@ -49,7 +49,10 @@ export function getAuditGroup(credential: WorkloadCredential): string {
  * Checks identities against both their signature and the estate. Even with a valid token, a task is refused if it is
  * unknown or has ended, and a host is refused if its enrolment was revoked.
  */
-export function createWorkloadAuthenticator(store: StateStore, keys: KeySet): WorkloadAuthenticator {
+export function createWorkloadAuthenticator(
+  store: StateStore,
+  keys: KmsPublicKeyCache,
+): WorkloadAuthenticator {
   const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
   return {
     async authenticate(token, nowMs) {

@@ -1,4 +1,4 @@
-import type { CollectionRecord, OutboxDraft, TaskRecord, TemplateRecord } from '@colonnade/estate-store';
+import type { CollectionRecord, OutboxDraft, TaskRecord, TaskTemplateRecord } from '@colonnade/estate-store';
 import {
   buildCollectionEvent,
   buildEstateEvent,
@@ -19,7 +19,7 @@ const SCOPES_PER_EVENT = 150;
  * together, which lists the changed scopes and may be split into parts. A hundred thousand pillar events would keep
  * every consumer busy for minutes. A consumer that needs details can compile those scopes.
  */
-export function createImportEvents(importId: string): {
+export function createImportEventCollector(importId: string): {
   add(record: RecordChange, event: OutboxDraft | undefined): void;
   buildDrafts(): OutboxDraft[];
 } {
@@ -65,7 +65,7 @@ function toEvent(record: RecordChange): OutboxDraft | undefined {
   if (kind === 'master') return buildMasterEvent(`master.${verb}`, after);
   if (kind === 'minion') return buildMinionEvent(`minion.${verb}`, after);
   if (kind === 'template')
-    return buildTemplateEvent(`template.${getChangeVerb(record)}`, after as TemplateRecord);
+    return buildTemplateEvent(`template.${getChangeVerb(record)}`, after as TaskTemplateRecord);
   if (kind === 'task')
     return buildTaskEvent(before ? 'task.state_changed' : 'task.created', after as TaskRecord);
   return undefined;

@@ -7,7 +7,11 @@ import { tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
 import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { type ChangeRequest, createNamedActor, type PillarChange } from '../estate/pipeline-types.ts';
+import {
+  type ChangeRequest,
+  createRequestlessActor,
+  type PillarRecordChange,
+} from '../estate/pipeline-types.ts';
 import { createEstate } from '../pipeline/submit.ts';
 import { importEstate } from './import.ts';
 
@@ -25,7 +29,7 @@ test('an import holds on to the values that it replaces only if a check needs th
     onWritten() {},
   };
   const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
-  const actor = createNamedActor('ann');
+  const actor = createRequestlessActor('ann');
   const options = { users: 'deep' };
   const stored: Record<string, Value> = { motd: 'a long text', [MERGE_OPTIONS_PILLAR]: options };
   const mutations = Object.entries(stored).map(
@@ -36,7 +40,7 @@ test('an import holds on to the values that it replaces only if a check needs th
   );
   await estate.submit({ door: 'pillar', actor, mutations });
 
-  let previewedChanges: readonly PillarChange[] = [];
+  let previewedChanges: readonly PillarRecordChange[] = [];
   const preview = async (change: ChangeRequest) => {
     const outcome = await estate.preview(change);
     previewedChanges = outcome.pillars;

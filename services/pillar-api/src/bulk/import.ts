@@ -10,27 +10,27 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { viewOutcome } from '../effects/coverage.ts';
-import { withFinalValue } from '../effects/simulate-mutations.ts';
+import { viewPlanOutcome } from '../effects/coverage.ts';
+import { withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor, ChangeProblem, RecordChange } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { listPerMinionRecipes } from '../generated-values/slots.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { computeImportedMemberships } from '../minions/membership/reconcile.ts';
 import { getRuleSet } from '../minions/membership/rule-set.ts';
 import { listMinionFacingPillars } from '../pipeline/records.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
-import type { Subscriptions } from '../subscriptions/exchange.ts';
+import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { createMergeWarningCollector } from './merge-warnings.ts';
 import { getRecordIdentity, planRecord, withLineNumber } from './plan.ts';
-import { createImportLookup, type ImportStep, toRecordChange } from './planned-record.ts';
+import { createImportLookup, type PlannedRecordWithLine, toRecordChange } from './planned-record.ts';
 import { prefetchRecords } from './prefetch.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
-import { assertConfirmed, createImportReporter, type ImportReporter } from './report.ts';
+import { assertDryRunDigestMatches, createImportReporter, type ImportReporter } from './report.ts';
 import { createImportStaging, forEachBatch } from './staging.ts';
-import { findRecordWarnings, findTypeChanges } from './warnings.ts';
+import { findRecordWarnings, findSecretTypeChanges } from './warnings.ts';
 
 export type EstateImportOptions = {
   stream: AsyncIterable<Uint8Array>;
@@ -47,9 +47,9 @@ export type EstateImportOptions = {
 
 type Deps = {
   estate: Estate;
-  kms: Kms;
+  kms: KmsClient;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations' | 'findNewViolations'>;
-  subscriptions: Pick<Subscriptions, 'plan'>;
+  subscriptions: Pick<ExchangeGateway, 'plan'>;
   newCall: () => CallContext;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
@@ -67,7 +67,7 @@ export async function importEstate(
 ): Promise<ImportReport> {
   const { store } = estate;
   const { principal, actor, dryRun, showsEffects, signal } = options;
-  const { clock: comparedClock } = await readChanges(store);
+  const { clock: comparedClock } = await readClockAndChangedKeys(store);
   const reporter = createImportReporter(options.replaceSecrets);
   const staging = createImportStaging({ estate, kms, newCall }, principal);
   // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
@@ -89,7 +89,8 @@ export async function importEstate(
         for (const { line, planned } of steps) reporter.add(line, planned);
         for (const { line, planned } of steps) {
           if (planned.change === undefined) continue;
-          const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
+          const mutation =
+            planned.seal === undefined ? planned.change : withDeferredStepValue(planned.change, null);
           const record = withoutEarlierContent(toRecordChange({ change: mutation, stored: planned.stored }));
           if (!canHaveEffects(record)) continue;
           if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
@@ -97,7 +98,7 @@ export async function importEstate(
           mutations.push(mutation);
           records.push(record);
         }
-        reporter.warn(await findTypeChanges(kms, steps, newCall()));
+        reporter.warn(await findSecretTypeChanges(kms, steps, newCall()));
         if (!dryRun) await staging.add(steps);
         // Yield so that a closed connection is noticed.
         await setImmediate();
@@ -116,10 +117,10 @@ export async function importEstate(
         ...buildDryRunReport(),
         ...(showsEffects && {
           effects: outcome.effects,
-          outcome: viewOutcome(outcome.effects, { getCoverage: outcome.getCoverage }),
+          outcome: viewPlanOutcome(outcome.effects, { getCoverage: outcome.getCoverage }),
         }),
       };
-    assertConfirmed(options.confirm, reporter);
+    assertDryRunDigestMatches(options.confirm, reporter);
     return reporter.report({
       dry_run: false,
       clock: (await staging.submit(change, outcome)) ?? comparedClock.tick,
@@ -168,7 +169,7 @@ async function* planRecords(
   checks: Pick<Deps, 'schemas' | 'subscriptions'>,
   { stream, format, principal, actor, dryRun, replaceSecrets }: EstateImportOptions,
   { refuse, warn }: Pick<ImportReporter, 'refuse' | 'warn'>,
-): AsyncGenerator<ImportStep> {
+): AsyncGenerator<PlannedRecordWithLine> {
   const lookup = createImportLookup(store);
   const rules = getRuleSet(await store.listCollections());
   const seen = new Set<string>();

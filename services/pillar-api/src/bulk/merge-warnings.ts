@@ -3,10 +3,10 @@ import type { ImportChange } from '@colonnade/estate-store';
 import { isMapping } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
-  filterByKind,
-  type PillarChange,
+  filterChangesByKind,
+  type PillarRecordChange,
   type RecordChange,
 } from '../estate/pipeline-types.ts';
 import type { ImportWarning } from './warnings.ts';
@@ -21,8 +21,8 @@ export function createMergeWarningCollector(showsEffects: boolean) {
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
 
-  async function compare(estate: Estate, change: ChangeRequest): Promise<ChangeOutcome | undefined> {
-    if (mutations.length > MAX_CHANGES || !filterByKind(records, 'pillar').some(canCauseMergeWarning))
+  async function compare(estate: Estate, change: ChangeRequest): Promise<ChangeEvaluation | undefined> {
+    if (mutations.length > MAX_CHANGES || !filterChangesByKind(records, 'pillar').some(canCauseMergeWarning))
       return undefined;
     const timeout = AbortSignal.timeout(COMPARE_TIMEOUT_MS);
     const signal = AbortSignal.any([timeout, ...(change.signal ? [change.signal] : [])]);
@@ -49,7 +49,7 @@ export function createMergeWarningCollector(showsEffects: boolean) {
       records.push(record);
     },
     /** Returns the outcome's warnings too, each at the line of its pillar. */
-    async find(estate: Estate, change: ChangeRequest, outcome: ChangeOutcome): Promise<ImportWarning[]> {
+    async find(estate: Estate, change: ChangeRequest, outcome: ChangeEvaluation): Promise<ImportWarning[]> {
       const comparison = showsEffects ? undefined : await compare(estate, change);
       const warnings = [...outcome.warnings, ...(comparison?.warnings ?? [])];
       const distinct = new Map(
@@ -64,7 +64,7 @@ export function createMergeWarningCollector(showsEffects: boolean) {
   };
 }
 
-function canCauseMergeWarning({ before, after }: PillarChange): boolean {
+function canCauseMergeWarning({ before, after }: PillarRecordChange): boolean {
   if (before === undefined && after?.tgtType === 'collection') return true;
   // This includes outlines, which are stored as mappings.
   return isMapping(after?.value ?? null);

@@ -6,7 +6,7 @@ import { buildInventoryEvent } from '../estate/estate-events.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import { toServeField } from '../estate/view-fields.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
-import { checkEventTypes, toStoredEventTypes } from '../service-events/event-types.ts';
+import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import {
   createUnknownMasterError,
@@ -158,7 +158,7 @@ export async function planService(
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   // Check early, because planning a subscription uses other services.
   requirePermission(principal.access.estateWide, 'service:write');
-  await checkEventTypes(schemas, principal.rateKey, types);
+  await checkEventTypeSchemas(schemas, principal.rateKey, types);
   const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
   const subscriptionField = subscription && {
     subscription: await subscriptions.plan(subscription, subscriber),

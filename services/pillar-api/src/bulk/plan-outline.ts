@@ -15,9 +15,9 @@ import {
   createMarker,
   describeFieldPath,
   formatFieldPath,
-  GENERATED_PREFIX,
+  GENERATED_PILLAR_PREFIX,
   getGeneratedPillarName,
-  isGeneratedName,
+  isGeneratedPillarName,
   listMarkers,
   listSealedFields,
   mapMarkers,
@@ -28,10 +28,10 @@ import {
 import { createFieldError } from '../estate/field-error.ts';
 import {
   clearGeneratedValues,
-  describeOutlivedValue,
-  findOutlivedValues,
+  describeValueOutlivingMinion,
+  findValuesOutlivingMinion,
 } from '../generated-values/outlived-values.ts';
-import { type OutlinePlan, planOutline } from '../secrets/outlines/plan.ts';
+import { type OutlineSecretsPlan, planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
 import type { ImportRecord, PlannedRecord, PlanningContext } from './planned-record.ts';
@@ -67,21 +67,21 @@ export async function planOutlineRecord(
     );
   const before = existing && readOutline(existing.value);
   const hidden = input.hidden ?? before?.hidden ?? false;
-  const generated = enc !== undefined && isGeneratedName(input.name) && context.tgtType === 'minion';
-  if (!generated && input.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
+  const generated = enc !== undefined && isGeneratedPillarName(input.name) && context.tgtType === 'minion';
+  if (!generated && input.name.startsWith(GENERATED_PILLAR_PREFIX)) throw createReservedNameError();
 
   const exported = enc === undefined ? undefined : joinOutline(enc, { value: sent, hidden, generated });
   const exportedPillar = { ...context, pid: existing?.pid, value: exported ?? null };
-  const outlived = await findOutlivedValues(store, exportedPillar, existing ? [existing] : []);
+  const outlived = await findValuesOutlivingMinion(store, exportedPillar, existing ? [existing] : []);
   if (generated && outlived.length > 0) {
     const warning = `${input.name} is not imported, because its minion was deleted after this value was generated`;
     return { value: null, isSecret: true, details: { warnings: [warning] } };
   }
   const warningsField = outlived.length > 0 && {
-    warnings: outlived.map((outlivedValue) => describeOutlivedValue(input.name, outlivedValue)),
+    warnings: outlived.map((outlivedValue) => describeValueOutlivingMinion(input.name, outlivedValue)),
   };
 
-  const plan = planOutline(
+  const plan = planOutlineSecrets(
     sent,
     enc === undefined ? (before?.value ?? null) : clearGeneratedValues(sent, outlived),
   );
@@ -137,7 +137,10 @@ function listSecretIds(outline: Value): { id: string; path: readonly PathStep[] 
  * Returns the fields that become secret. It skips a field that was already secret if its new value is also readable
  * elsewhere in the outline, since a purge could not hide that value.
  */
-function findNewlySecretFields({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
+function findNewlySecretFields(
+  { outline, set }: OutlineSecretsPlan,
+  before: Value,
+): OutlineSecretsPlan['set'] {
   const sealedPaths = new Set(listSealedFields(before).map(({ path }) => formatFieldPath(path)));
   const replacements = listSealedFields(outline).filter(({ path }) => sealedPaths.has(formatFieldPath(path)));
   const ids = new Set(replacements.map(({ id }) => id));
@@ -165,6 +168,6 @@ function readRecord({ outline, value, is_secret: isSecret }: ImportRecord<'pilla
 export function createReservedNameError(): ColonnadeError {
   return createFieldError(
     'name',
-    `names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate creates`,
+    `names that begin with ${GENERATED_PILLAR_PREFIX} are reserved for the values that !generate creates`,
   );
 }

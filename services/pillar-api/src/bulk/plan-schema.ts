@@ -1,6 +1,6 @@
 import { valuesEqual } from '@colonnade/value';
 import { createFieldError } from '../estate/field-error.ts';
-import { draftSchema, toSchemaForm } from '../estate/schema-form.ts';
+import { draftSchema, toComparableSchemaValue } from '../estate/schema-form.ts';
 import type { ImportRecord, PlannedRecord, PlanningContext } from './planned-record.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) */
@@ -11,8 +11,8 @@ export async function planSchema(
   const { collection_id: collectionId, name } = input;
   const record = draftSchema({ collectionId, name }, input);
   const existing = await lookup.getSchema(record.id);
-  const before = existing && toSchemaForm(existing);
-  const after = toSchemaForm(record);
+  const before = existing && toComparableSchemaValue(existing);
+  const after = toComparableSchemaValue(record);
   const planned = {
     kind: 'schema',
     key: record.id,

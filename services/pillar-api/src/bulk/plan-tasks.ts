@@ -1,7 +1,12 @@
-import { checkTaskTransition, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
+import {
+  checkTaskTransition,
+  type ImportedTaskDraft,
+  isEndState,
+  type TaskRecord,
+} from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { toIdentityBlockView, toStoredDelivery } from '../tasks/identity-block.ts';
+import { toIdentityBlockView, toStoredTokenDelivery } from '../tasks/identity-block.ts';
 import {
   type ImportRecord,
   isUnchanged,
@@ -76,7 +81,7 @@ export async function planTask(
   return { ...planned, change: { kind: 'task.setState', id, expectTick: existing.tick, state } };
 }
 
-function toTaskCopy(input: ImportRecord<'task'>, existing: TaskRecord | undefined): TaskCopy {
+function toTaskCopy(input: ImportRecord<'task'>, existing: TaskRecord | undefined): ImportedTaskDraft {
   const { id, tpl_id: templateId, state, minions = [], collections = [] } = input;
   if (minions.length + collections.length === 0)
     throw createFieldError('minions', 'a task needs a minion or a collection');
@@ -96,7 +101,7 @@ function toTaskCopy(input: ImportRecord<'task'>, existing: TaskRecord | undefine
     state,
     minions: targets,
     collections,
-    ...toStoredDelivery(input.delivery),
+    ...toStoredTokenDelivery(input.delivery),
     expiresAtMs: parseTime(input.expires_at),
     endedAtMs: hasEnded ? (endedMs ?? existing?.endedAtMs ?? Date.now()) : undefined,
   };
@@ -112,7 +117,7 @@ function parseTime(text: string | null | undefined): number | undefined {
 }
 
 /** Returns the task in the import file's format. */
-function toTaskView(task: TaskCopy) {
+function toTaskView(task: ImportedTaskDraft) {
   return {
     tpl_id: task.templateId,
     state: task.state,

@@ -7,16 +7,16 @@ import type {
   MinionRecord,
   OutboxDraft,
   TaskRecord,
-  TemplateRecord,
+  TaskTemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { RecordChange, StoredRecord } from '../estate/pipeline-types.ts';
-import type { OutlivedStore } from '../generated-values/outlived-values.ts';
-import { compareRecord } from '../pipeline/records.ts';
+import type { DeletedMinionHistoryStore } from '../generated-values/outlived-values.ts';
+import { buildRecordChange } from '../pipeline/records.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
-import type { OutlinePlan } from '../secrets/outlines/plan.ts';
-import type { Subscriptions } from '../subscriptions/exchange.ts';
+import type { OutlineSecretsPlan } from '../secrets/outlines/plan.ts';
+import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 
 export type ImportRecordKind = Exclude<BulkRecord['kind'], 'estate'>;
 
@@ -37,7 +37,7 @@ export type PlannedRecord = {
   seal?: PillarContext;
   verify?: PillarContext;
   /** The outline's secret fields and generated values, which crypto-kms has yet to encrypt or generate. */
-  fields?: { context: PillarContext; stored: Value | undefined; plan: OutlinePlan; hidden: boolean };
+  fields?: { context: PillarContext; stored: Value | undefined; plan: OutlineSecretsPlan; hidden: boolean };
   /** The outline without its new secrets. It is included in the digest but not in the report. */
   outline?: Value;
   /** Describes the secret value without revealing it. */
@@ -51,16 +51,16 @@ export type PlannedRecord = {
 };
 
 /** A planned record and the line it starts on. */
-export type ImportStep = { line: number; planned: PlannedRecord };
+export type PlannedRecordWithLine = { line: number; planned: PlannedRecord };
 
 export type PlanningContext = {
   principal: Principal;
-  store: Pick<EstateStore, 'findPillar'> & OutlivedStore;
+  store: Pick<EstateStore, 'findPillar'> & DeletedMinionHistoryStore;
   lookup: ImportLookup;
   /** `Estate.checkRecord` for this caller. */
   check(record: RecordChange): Promise<void>;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations' | 'findNewViolations'>;
-  subscriptions: Pick<Subscriptions, 'plan'>;
+  subscriptions: Pick<ExchangeGateway, 'plan'>;
   replaceSecrets: boolean;
 };
 export type ImportRecord<K extends ImportRecordKind> = Extract<BulkRecord, { kind: K }>;
@@ -70,7 +70,7 @@ export type ImportRecord<K extends ImportRecordKind> = Extract<BulkRecord, { kin
  * plaintext.
  */
 export function toRecordChange({ change, stored }: Pick<PlannedRecord, 'change' | 'stored'>): RecordChange {
-  const record = change && compareRecord(change, stored);
+  const record = change && buildRecordChange(change, stored);
   if (record === undefined) throw new ColonnadeError('internal', 'the plan does not change this record');
   return record;
 }
@@ -125,7 +125,7 @@ export function createImportLookup(store: Store): ImportLookup {
   const masters = new Map<string, MasterRecord | undefined>();
   const minions = new Map<string, MinionRecord | undefined>();
   const collections = new Map<string, CollectionRecord | undefined>();
-  const templates = new Map<string, TemplateRecord | undefined>();
+  const templates = new Map<string, TaskTemplateRecord | undefined>();
   const tasks = new Map<string, TaskRecord | undefined>();
   return {
     getMaster: (id) => readCached(masters, id, () => store.getMaster(id)),

@@ -1,9 +1,9 @@
 import type { ChangedObject } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import type { EntryPoint, ProposableWrite, RecordChange } from '../estate/pipeline-types.ts';
+import type { ChangeEntryPoint, ProposableWrite, RecordChange } from '../estate/pipeline-types.ts';
 import { isCheckEnforced } from '../pipeline/entry-points.ts';
-import { createImportEvents } from './import-events.ts';
+import { createImportEventCollector } from './import-events.ts';
 import type { PlannedRecord } from './planned-record.ts';
 
 /**
@@ -14,7 +14,7 @@ export function createProposalCollector(importId: string) {
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
   const staged: ChangedObject[] = [];
-  const events = createImportEvents(importId);
+  const events = createImportEventCollector(importId);
   let bytes = 0;
   let more = 0;
   return {
@@ -32,7 +32,7 @@ export function createProposalCollector(importId: string) {
       events.add(record, event);
       staged.push(audited);
     },
-    read: (door: EntryPoint): ProposableWrite => ({
+    read: (door: ChangeEntryPoint): ProposableWrite => ({
       // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
       content: {
         mutations,

@@ -13,10 +13,10 @@ import {
   asOutlineYaml,
   isMapping,
   isUtf16,
+  type NormalizedScalar,
   orderedEntries,
   type ParsedInput,
   parseUserInput,
-  type Respelling,
   toOrderedObject,
   type Value,
   ValueError,
@@ -26,11 +26,11 @@ import { describeFieldPath, outlineToValue } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
 /** The reader's findings for one record. Line numbers refer to the whole file. */
-export type ReadFindings = Partial<Pick<ParsedInput, 'respellings' | 'omissions'>>;
+export type RecordParseFindings = Partial<Pick<ParsedInput, 'respellings' | 'omissions'>>;
 
 /** A record or its error. `line` is the 1-based line it starts on. */
 export type RecordReadResult<R = BulkRecord> = { line: number } & (
-  | ({ record: R } & ReadFindings)
+  | ({ record: R } & RecordParseFindings)
   | { fault: ColonnadeError }
 );
 
@@ -166,12 +166,12 @@ function* parseRecords<R>(
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
   // Respellings in JSON have no path, so they all go to the first record on the line.
-  const groupByRecord = <T extends YamlOmission | Respelling>(findings: readonly T[]) =>
+  const groupByRecord = <T extends YamlOmission | NormalizedScalar>(findings: readonly T[]) =>
     Map.groupBy(
       findings.map((finding) => ({ ...finding, line: line + finding.line - 1 })),
       ({ path }) => (isList ? (path?.[0] ?? 0) : 0),
     );
-  const getField = ({ path }: YamlOmission | Respelling) => path?.[isList ? 1 : 0];
+  const getField = ({ path }: YamlOmission | NormalizedScalar) => path?.[isList ? 1 : 0];
   const respelled = groupByRecord(
     parsed.respellings.filter((respelling) => getField(respelling) !== 'is_secret'),
   );

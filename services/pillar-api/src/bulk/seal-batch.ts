@@ -2,12 +2,12 @@ import { type CallContext, getSealedPart, joinOutline, LIMITS, readOutline } fro
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { getNewValue } from '../effects/simulate-mutations.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
 import { toInvalidCiphertextError } from '../secrets/seal.ts';
 import { withLineNumber } from './plan.ts';
-import type { ImportStep, PlannedRecord } from './planned-record.ts';
+import type { PlannedRecord, PlannedRecordWithLine } from './planned-record.ts';
 
 /** The maximum plaintext per KMS request, in bytes. Encryption adds a third, and each item's context adds more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;
@@ -20,9 +20,9 @@ const KMS_CONCURRENCY = 16;
  * @throws ColonnadeError value_invalid, with the line number | kms_unavailable | key_not_configured …
  */
 export async function sealPlannedRecords(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
-  steps: readonly ImportStep[],
+  steps: readonly PlannedRecordWithLine[],
   newCall: () => CallContext,
 ): Promise<void> {
   const records = steps.map(({ planned }) => planned);
@@ -50,7 +50,11 @@ export async function sealPlannedRecords(
   }
 }
 
-async function sealOutline(kms: Kms, { line, planned }: ImportStep, call: CallContext): Promise<void> {
+async function sealOutline(
+  kms: KmsClient,
+  { line, planned }: PlannedRecordWithLine,
+  call: CallContext,
+): Promise<void> {
   if (planned.fields === undefined) return;
   const { context, stored, plan, hidden } = planned.fields;
   try {
@@ -70,9 +74,9 @@ async function sealOutline(kms: Kms, { line, planned }: ImportStep, call: CallCo
 }
 
 async function verify(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
-  { line, planned }: ImportStep,
+  { line, planned }: PlannedRecordWithLine,
   call: CallContext,
 ): Promise<void> {
   const { verify: context, change } = planned;

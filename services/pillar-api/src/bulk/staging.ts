@@ -6,14 +6,14 @@ import type { Principal } from '../auth/authenticate.ts';
 import { toAuditChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type {
-  ChangeOutcome,
+  ChangeEvaluation,
   ChangeRequest,
   ProposableWrite,
   RecordChange,
 } from '../estate/pipeline-types.ts';
-import type { Kms } from '../kms/kms.ts';
-import { createImportEvents } from './import-events.ts';
-import { type ImportStep, type PlannedRecord, toRecordChange } from './planned-record.ts';
+import type { KmsClient } from '../kms/kms.ts';
+import { createImportEventCollector } from './import-events.ts';
+import { type PlannedRecord, type PlannedRecordWithLine, toRecordChange } from './planned-record.ts';
 import { createProposalCollector } from './proposal-collector.ts';
 import { sealPlannedRecords } from './seal-batch.ts';
 
@@ -21,12 +21,12 @@ const MIB = 1024 * 1024;
 /** Stage the buffered changes once they reach this many bytes. */
 const STAGE_BYTES = 2 * MIB;
 
-type Deps = { estate: Estate; kms: Kms; newCall: () => CallContext };
+type Deps = { estate: Estate; kms: KmsClient; newCall: () => CallContext };
 
 /** Stages planned records, with their events and audit records. */
 export function createImportStaging({ estate, kms, newCall }: Deps, principal: Principal) {
   const stage = estate.openStage();
-  const events = createImportEvents(stage.id);
+  const events = createImportEventCollector(stage.id);
   const audited: ChangedObject[] = [];
   const collector = createProposalCollector(stage.id);
   return {
@@ -37,7 +37,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
       collector.addUnaudited(changes);
     },
     /** Encrypts and stages one batch from `forEachBatch`. */
-    async add(steps: readonly ImportStep[]): Promise<void> {
+    async add(steps: readonly PlannedRecordWithLine[]): Promise<void> {
       const changedSteps = steps.filter(({ planned }) => planned.change !== undefined);
       await sealPlannedRecords(kms, principal, changedSteps, newCall);
       const changed = changedSteps.map(({ planned }) => ({ planned, record: toRecordChange(planned) }));
@@ -58,7 +58,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
      */
     async submit(
       change: ChangeRequest,
-      previewed: ChangeOutcome,
+      previewed: ChangeEvaluation,
       files?: Pick<ProposableWrite, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
@@ -89,11 +89,11 @@ function toAuditedChange(record: RecordChange): ChangedObject {
  * @throws ColonnadeError `too_large` at the first step beyond `maxMib`
  */
 export async function forEachBatch(
-  steps: AsyncIterable<ImportStep> | Iterable<ImportStep>,
+  steps: AsyncIterable<PlannedRecordWithLine> | Iterable<PlannedRecordWithLine>,
   maxMib: number | undefined,
-  onBatch: (steps: ImportStep[]) => Promise<void>,
+  onBatch: (steps: PlannedRecordWithLine[]) => Promise<void>,
 ): Promise<void> {
-  let batch: ImportStep[] = [];
+  let batch: PlannedRecordWithLine[] = [];
   let bytes = 0;
   let total = 0;
   for await (const step of steps) {

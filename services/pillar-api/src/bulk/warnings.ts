@@ -2,12 +2,12 @@ import {
   type BulkRecord,
   type CallContext,
   getMergeOptionsWarnings,
-  getRuleWarnings,
+  getSubnetPatternWarnings,
   type ImportReport,
 } from '@colonnade/contracts';
 import {
-  describeOmission,
-  describeRespelling,
+  describeNormalizedScalar,
+  describeSecretYamlOmission,
   describeValueType,
   getNameWarning,
   stringifyCanonical,
@@ -16,10 +16,10 @@ import {
   type YamlOmission,
 } from '@colonnade/value';
 import { getMarkerTag } from '@colonnade/value/outline';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { fetchSecretTypes } from '../secrets/secret-types.ts';
-import type { ImportStep } from './planned-record.ts';
-import type { ReadFindings } from './read-records.ts';
+import type { PlannedRecordWithLine } from './planned-record.ts';
+import type { RecordParseFindings } from './read-records.ts';
 
 export type ImportWarning = ImportReport['warnings'][number] & { isAboutSecret: boolean };
 
@@ -30,15 +30,16 @@ export type ImportWarning = ImportReport['warnings'][number] & { isAboutSecret: 
 export function findRecordWarnings(
   line: number,
   record: BulkRecord,
-  { respellings = [], omissions = [] }: ReadFindings,
+  { respellings = [], omissions = [] }: RecordParseFindings,
 ): ImportWarning[] {
   const isAboutSecret = record.kind === 'pillar' && record.is_secret === true;
   const respellingWarnings = respellings.map((respelling) => ({
     line: respelling.line,
-    detail: describeRespelling(respelling, isAboutSecret || 'perhaps'),
+    detail: describeNormalizedScalar(respelling, isAboutSecret || 'perhaps'),
     isAboutSecret,
   }));
-  const ruleWarnings = record.kind === 'collection' && record.rule ? getRuleWarnings(record.rule) : [];
+  const ruleWarnings =
+    record.kind === 'collection' && record.rule ? getSubnetPatternWarnings(record.rule) : [];
   if (record.kind !== 'pillar')
     return [...ruleWarnings.map((detail) => ({ line, detail, isAboutSecret })), ...respellingWarnings];
   const isEmpty = isAboutSecret && (record.value === null || record.value === '');
@@ -59,7 +60,7 @@ export function findRecordWarnings(
     ...details.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isAboutSecret }])),
     ...omissions.filter(isInSecret).map((omission) => ({
       line: omission.line,
-      detail: describeOmission(omission),
+      detail: describeSecretYamlOmission(omission),
       isAboutSecret: true,
     })),
     ...respellingWarnings,
@@ -76,9 +77,9 @@ function warnAboutQuotedTag(outline: Value = null): string | undefined {
 }
 
 /** Warns about each secret whose new value has a different type. */
-export async function findTypeChanges(
-  kms: Pick<Kms, 'types'>,
-  steps: readonly ImportStep[],
+export async function findSecretTypeChanges(
+  kms: Pick<KmsClient, 'types'>,
+  steps: readonly PlannedRecordWithLine[],
   call: CallContext,
 ): Promise<ImportWarning[]> {
   const replaced = steps.flatMap(({ line, planned: { replaces } }) =>

@@ -1,15 +1,15 @@
 import { hash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
-import { loadConsole } from '@colonnade/console';
+import { loadConsoleFiles } from '@colonnade/console';
 import { ColonnadeError } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit';
 import type { FastifyInstance } from 'fastify';
-import { PAGE_HEADERS } from '../openapi/serve.ts';
+import { PAGE_SECURITY_HEADERS } from '../openapi/serve.ts';
 import { redeemConsoleCode, type SignInFiles } from './sign-in.ts';
 
 const HEADERS = {
-  ...PAGE_HEADERS,
-  'content-security-policy': `${PAGE_HEADERS['content-security-policy']}; require-trusted-types-for 'script'; trusted-types 'none'`,
+  ...PAGE_SECURITY_HEADERS,
+  'content-security-policy': `${PAGE_SECURITY_HEADERS['content-security-policy']}; require-trusted-types-for 'script'; trusted-types 'none'`,
   'cache-control': 'no-cache',
   vary: 'accept-encoding',
 };
@@ -44,7 +44,7 @@ export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): vo
 }
 
 async function prepareFiles() {
-  const prepared = (await loadConsole()).map((file) => {
+  const prepared = (await loadConsoleFiles()).map((file) => {
     const etag = `W/"${hash('sha256', file.bytes, 'base64url')}"`;
     return [file.name, { ...file, etag, gzipped: gzipSync(file.bytes) }] as const;
   });

@@ -15,10 +15,13 @@ export type ComparedMinion = {
 };
 
 /** The collections whose direct members a change can affect, besides the minions that it names. */
-export type ChangeReach = ReadonlySet<string> | 'all';
+export type AffectedCollections = ReadonlySet<string> | 'all';
 
 /** @param scopes those whose contents change */
-export function findReach({ fleets, movesScopes }: EstateDiff, scopes: Iterable<string>): ChangeReach {
+export function findAffectedCollections(
+  { fleets, movesScopes }: EstateDiff,
+  scopes: Iterable<string>,
+): AffectedCollections {
   const shared = filterSharedScopes(fleets, scopes);
   const roots = extractCollectionIds(shared);
   if (movesScopes || roots.length < shared.length) return 'all';
@@ -33,17 +36,17 @@ export async function* streamAffectedMinions(
   view: EstateView,
   change: EstateDiff,
   scopes: Iterable<string>,
-  reach = findReach(change, scopes),
+  reach = findAffectedCollections(change, scopes),
 ): AsyncGenerator<ComparedMinion[]> {
   if (reach === 'all') return yield* appendCreatedMinions(view.pages('minions'), change);
-  if (reach.size === 0) return yield* streamNamedMinions(view, change, scopes);
+  if (reach.size === 0) return yield* streamDirectlyAffectedMinions(view, change, scopes);
   const members = await view.pickMinionKeys({ collections: [...reach] });
   const keys = sortInStoreOrder(new Set([...members, ...collectNamedKeys(change, scopes)]));
   yield* appendCreatedMinions(readPages(view, keys), change);
 }
 
 /** Yields the minions whose memberships or grains change, and those that own one of the scopes, in pages. */
-export async function* streamNamedMinions(
+export async function* streamDirectlyAffectedMinions(
   view: EstateView,
   change: EstateDiff,
   scopes: Iterable<string>,

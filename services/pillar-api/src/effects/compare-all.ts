@@ -7,23 +7,23 @@ import { MAX_NAMED_MINIONS } from '@colonnade/value/changes';
 import { formatMinionKey } from '../minions/reach.ts';
 import {
   type ComparedMinion,
-  findReach,
+  findAffectedCollections,
   streamAffectedMinions,
-  streamNamedMinions,
+  streamDirectlyAffectedMinions,
 } from './affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { createPillarComparer, type PillarComparison } from './compare.ts';
 import { type ComparisonPlan, planComparison } from './comparison-plan.ts';
-import { createCoverageTracker } from './coverage.ts';
-import { type EstateDiff, extractCollectionIds, readGrains } from './estate-diff.ts';
+import { createCollectionCoverageTracker } from './coverage.ts';
+import { type EstateDiff, extractCollectionIds, readGrainsBeforeAfter } from './estate-diff.ts';
 import { createMembershipComparer } from './memberships.ts';
 import { createMergeWarningFinder } from './merge-warnings.ts';
 import type { ScopePillars } from './merging.ts';
 import type { MinionGroups } from './minion-groups.ts';
-import type { EffectsOptions, SearchOptions } from './options.ts';
+import type { EffectsOptions, ProblemSearchOptions } from './options.ts';
 import { NO_SCHEMAS, type SchemaChange } from './read-schemas.ts';
 import type { ReferenceGraph } from './reference-graph.ts';
-import { createBatchValidator } from './schema-violations.ts';
+import { createBatchSchemaValidator } from './schema-violations.ts';
 import { createScopeLoader, type ScopeLoader } from './scope-loader.ts';
 import { createEffectsTally, type EffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
 
@@ -46,7 +46,7 @@ type ComparisonRun = ComparisonPlan &
   Comparers & {
     loader: ScopeLoader;
     tally: EffectsTally;
-    validator: ReturnType<typeof createBatchValidator>;
+    validator: ReturnType<typeof createBatchSchemaValidator>;
     pause: () => Promise<void>;
   };
 
@@ -54,7 +54,7 @@ type ComparisonRun = ComparisonPlan &
 type MinionRun = ComparisonRun & {
   compareMemberships: ReturnType<typeof createMembershipComparer>;
   warningFinder: ReturnType<typeof createMergeWarningFinder> | undefined;
-  coverage: ReturnType<typeof createCoverageTracker> | undefined;
+  coverage: ReturnType<typeof createCollectionCoverageTracker> | undefined;
 };
 
 type ReachedMinion = {
@@ -71,12 +71,12 @@ export async function compareAll(
   view: EstateView,
   change: EstateDiff,
   graphs: readonly ReferenceGraph[],
-  options: EffectsOptions & SearchOptions,
+  options: EffectsOptions & ProblemSearchOptions,
   schemaChange: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
   const tally = createEffectsTally();
   const pause = createPause(options.signal);
-  const validator = createBatchValidator(options.schemas, tally, pause);
+  const validator = createBatchSchemaValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
   const plan = planComparison({ view, change, graphs, options, schemaChange, watcher });
   if (plan === undefined) return tally.result();
@@ -139,11 +139,11 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
     options.onWarnings &&
     createMergeWarningFinder(change, options.checksAllPillars, minionScopes !== undefined);
   const searchedScopes = options.within ?? (againstEmpty ? [BASE_ENV] : changed);
-  const reach = findReach(change, searchedScopes);
+  const reach = findAffectedCollections(change, searchedScopes);
   const coverage =
-    !minionScopes && options.onCoverage ? createCoverageTracker(view, change, reach) : undefined;
+    !minionScopes && options.onCoverage ? createCollectionCoverageTracker(view, change, reach) : undefined;
   const pages = minionScopes
-    ? streamNamedMinions(view, change, minionScopes)
+    ? streamDirectlyAffectedMinions(view, change, minionScopes)
     : streamAffectedMinions(view, change, searchedScopes, reach);
   const minionRun: MinionRun = { ...run, compareMemberships, warningFinder, coverage };
 
@@ -153,7 +153,7 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
     const reached = listReachedMinions(minionRun, page);
     const ownScopes = await loader.read(reached.map(({ scope }) => scope));
     const keysNeedingGrains = comparer.needsGrains ? reached.map(({ key }) => key) : [];
-    const grains = await readGrains(view, keysNeedingGrains, change);
+    const grains = await readGrainsBeforeAfter(view, keysNeedingGrains, change);
     for (const minion of reached) {
       compareMinion(minionRun, minion, findOwnScope(ownScopes, minion.scope), grains.get(minion.key));
       if (firstBroken && tally.affected() > MAX_LISTED_MINIONS) return;

@@ -1,13 +1,13 @@
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { isCycleOrOverLimit, type LayeredKey, type OutlineResolution } from '@colonnade/merge';
+import { isCycleOrOverLimit, type LayeredPillarKey, type OutlineResolution } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { diffMergedPillar, type PillarDiffRow } from './diff-rows.ts';
-import { createMerger, type LayerConverter, type PillarMerge, type ScopePillars } from './merging.ts';
+import { createMerger, type LayerConverter, type LazyMergedPillar, type ScopePillars } from './merging.ts';
 import {
   type ComparisonSide,
-  collectNames,
+  collectGroupPillarNames,
   createMinionGrouper,
   type MinionGroup,
   type MinionGroups,
@@ -33,7 +33,7 @@ export type ComparerOptions = {
 };
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
-export type SchemaCheck = {
+export type PendingSchemaCheck = {
   /** `before` is undefined if the schema did not apply to these minions, or if their value had a broken reference. */
   schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
   /** A side is undefined if the minions do not receive this name. */
@@ -50,7 +50,7 @@ export type PillarComparison = {
   fails: boolean;
   rows: readonly PillarDiffRow[];
   broken: readonly BrokenReference[];
-  schemaChecks: readonly SchemaCheck[];
+  schemaChecks: readonly PendingSchemaCheck[];
   more: boolean;
 };
 type OutcomesByName = ReadonlyMap<string, PillarComparison>;
@@ -105,7 +105,9 @@ export function createPillarComparer({
      */
     findRunaways(collections: readonly string[], env?: string): PillarComparison[] {
       const group = getGroup([collections, collections], env);
-      const outcomes = [...compareNames(state, group, collectNames(group), undefined, true).values()];
+      const outcomes = [
+        ...compareNames(state, group, collectGroupPillarNames(group), undefined, true).values(),
+      ];
       return outcomes.map((outcome) => ({
         ...outcome,
         broken: outcome.broken.filter(({ isRunaway }) => isRunaway),
@@ -143,7 +145,7 @@ function compareInGroup(
   const grainDependentNames = grains !== undefined || group.isTouched ? comparison.grainDependentNames : [];
   if (ownScope === undefined && grainDependentNames.length === 0) return [...outcomes.values()];
   const ownNames = listAffectedNames(ownScope?.flatMap((side) => [...side.values()]) ?? []);
-  if (ownNames.includes(EVERY_NAME)) for (const name of collectNames(group)) ownNames.push(name);
+  if (ownNames.includes(EVERY_NAME)) for (const name of collectGroupPillarNames(group)) ownNames.push(name);
   const namesToRemerge = findReachableNames(state.graphs, 'referrers', ownNames);
   for (const name of grainDependentNames) namesToRemerge.add(name);
   const soloGroup = {
@@ -157,7 +159,7 @@ function compareInGroup(
 function compareShared(state: ComparerState, group: MinionGroup): GroupComparison {
   const cached = state.comparisonsByGroup.get(group);
   if (cached !== undefined) return cached;
-  const groupNames = [...collectNames(group)];
+  const groupNames = [...collectGroupPillarNames(group)];
   const shared = group.isTouched ? groupNames.filter((name) => !usesGrains(state, name)) : [];
   const comparison = {
     outcomes: compareNames(state, group, shared),
@@ -214,7 +216,7 @@ function compareNames(
 
 function compareName(
   name: string,
-  merges: BeforeAfter<PillarMerge>,
+  merges: BeforeAfter<LazyMergedPillar>,
   schemas: BeforeAfter<readonly SchemaDraft[]>,
   { onlyBroken, includeHidden, isExact }: Record<'onlyBroken' | 'includeHidden' | 'isExact', boolean>,
 ): Omit<PillarComparison, 'env'> {
@@ -232,7 +234,7 @@ function compareName(
   // A value with a broken reference was never delivered or validated, so all of its schema violations count as new.
   const previousSchemas = before.faults.length > 0 ? [] : schemas[0];
   const schemaChecks = (fails ? [] : schemas[1]).map(
-    (schema): SchemaCheck => ({
+    (schema): PendingSchemaCheck => ({
       schemas: [previousSchemas.find(({ id }) => id === schema.id), schema],
       values: [before.value, after.value],
       hasMarkers: merges.some((merge) => merge.find(name)?.layers.some(({ isSecret }) => isSecret)),
@@ -255,7 +257,7 @@ function compareName(
   };
 }
 
-function hasSameLayers(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {
+function hasSameLayers(before: LayeredPillarKey | undefined, after: LayeredPillarKey | undefined): boolean {
   if (before === undefined || after === undefined) return before === after;
   return (
     before.strategy === after.strategy &&

@@ -1,6 +1,6 @@
 import type { EstateView } from '@colonnade/estate-store';
 import { type EstateDiff, filterSharedScopes } from './estate-diff.ts';
-import type { EffectsOptions, EffectsWatcher, SearchOptions } from './options.ts';
+import type { EffectsOptions, EffectsWatcher, ProblemSearchOptions } from './options.ts';
 import type { SchemaChange } from './read-schemas.ts';
 import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './reference-graph.ts';
 
@@ -8,7 +8,7 @@ export type ComparisonRequest = {
   view: EstateView;
   change: EstateDiff;
   graphs: readonly ReferenceGraph[];
-  options: EffectsOptions & SearchOptions;
+  options: EffectsOptions & ProblemSearchOptions;
   schemaChange: SchemaChange;
   watcher: EffectsWatcher | undefined;
 };

@@ -1,16 +1,16 @@
 // Describes the minions of an effect by the collections that they cover completely, as in "all 80 of prod-shop".
-import type { Coverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
-import type { PickReads } from '@colonnade/estate-store';
+import type { EffectCollectionCoverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
+import type { BatchLookups } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 import { stringifyOrdered } from '@colonnade/value';
 import { formatMinionKey } from '../minions/reach.ts';
-import type { ChangeReach } from './affected-minions.ts';
+import type { AffectedCollections } from './affected-minions.ts';
 import type { EstateDiff } from './estate-diff.ts';
 import type { MinionMemberships } from './simulate-mutations.ts';
-import { countOmittedNames } from './tally.ts';
+import { countTruncatedPillarNames } from './tally.ts';
 
 type Row = Effects['changes'][number];
-export type CoverageLookup = (row: Row) => Coverage;
+export type CollectionCoverageLookup = (row: Row) => EffectCollectionCoverage;
 
 /** Minions with the same memberships. `collections` includes the ancestors. */
 type Group = { collections: ReadonlySet<string>; size: number };
@@ -19,10 +19,10 @@ type Counts = ReadonlyMap<Group, number>;
 const MAX_LISTED_COLLECTIONS = 3;
 
 /** Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes. */
-export function createCoverageTracker(
-  view: Pick<PickReads, 'pickMinionKeys'>,
+export function createCollectionCoverageTracker(
+  view: Pick<BatchLookups, 'pickMinionKeys'>,
   change: EstateDiff,
-  reach: ChangeReach,
+  reach: AffectedCollections,
 ) {
   const { tree, withDescendants } = change.fleets[1];
   const writtenMinions = change.minions[1];
@@ -58,7 +58,7 @@ export function createCoverageTracker(
         rows.set(row, counts.set(group, (counts.get(group) ?? 0) + 1));
       };
     },
-    async result(): Promise<CoverageLookup> {
+    async result(): Promise<CollectionCoverageLookup> {
       const groupSizes = new Map([...groups.values()].map((group) => [group, group.size]));
       const total = sumCounts(groupSizes);
       const sizes = countByCollection(groupSizes);
@@ -82,7 +82,7 @@ function chooseCollections(
   counts: Counts,
   sizes: ReadonlyMap<string, number>,
   tree: CollectionTree,
-): Coverage {
+): EffectCollectionCoverage {
   const fullyCovered = [...countByCollection(counts)]
     .flatMap(([id, count]) => (count > 1 && count === sizes.get(id) ? { id, count } : []))
     .sort((a, b) => b.count - a.count || tree.branch(b.id).length - tree.branch(a.id).length);
@@ -119,18 +119,18 @@ export function getEffectRowKey({ env, path, secret, before, after }: Row): stri
 }
 
 /** Builds a plan's `outcome` for the rows that it shows. */
-export function viewOutcome(
+export function viewPlanOutcome(
   effects: Effects | undefined,
   {
     getCoverage,
     warnings,
-  }: { getCoverage?: CoverageLookup | undefined; warnings?: MergeWarning[] | undefined } = {},
+  }: { getCoverage?: CollectionCoverageLookup | undefined; warnings?: MergeWarning[] | undefined } = {},
 ): PlanOutcome | undefined {
   if (effects === undefined) return undefined;
   return {
     // A change to a few minions has no coverage, because their names describe it.
     coverage: effects.changes.map((row) => getCoverage?.(row) ?? {}),
     warnings: warnings?.length ? warnings : undefined,
-    effects_more: countOmittedNames(effects) || undefined,
+    effects_more: countTruncatedPillarNames(effects) || undefined,
   };
 }

@@ -8,7 +8,7 @@ import {
   toOrderedObject,
   type Value,
   type ValueObject,
-  valuesIdentical,
+  valuesEqualWithKeyOrder,
 } from '@colonnade/value';
 import {
   formatReference,
@@ -101,7 +101,7 @@ function maskSecrets(outline: Value): Value {
 /** Also masks the parts of an old value that may be becoming secret. */
 function maskPreviousValue(before: Value, after: Value | undefined): Value {
   const hide = (previous: Value, current: Value | undefined): Value => {
-    if (current === undefined || !containsSecret(current) || valuesIdentical(previous, current))
+    if (current === undefined || !containsSecret(current) || valuesEqualWithKeyOrder(previous, current))
       return previous;
     if (!hasFields(previous) || !hasFields(current)) return SECRET_PREFIX;
     return toOrderedObject(

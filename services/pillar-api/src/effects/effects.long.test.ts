@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import {
-  COLLECTIONS_KEY,
+  COLLECTIONS_PILLAR_PATH,
   collectionTarget,
   joinOutline,
   minionTarget,
@@ -11,14 +11,14 @@ import {
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore, type PillarDraft } from '@colonnade/estate-store';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   createCollectionTree,
   createOutlineResolver,
   isHiddenKey,
   mergeScopes,
   type OutlineResolution,
   resolveScopes,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
@@ -30,11 +30,11 @@ import { draftSchema } from '../estate/schema-form.ts';
 import { computePlanDigest } from '../git/report.ts';
 import type { ChangeCheckDeps, CheckSubject } from '../pipeline/checks/check.ts';
 import * as checks from '../pipeline/checks/effects.ts';
-import { compareMinions, type EffectDeps } from '../pipeline/compare.ts';
-import { getVerdicts } from '../pipeline/entry-points.ts';
-import { compareRecords } from '../pipeline/records.ts';
+import { compareMinions, type MinionComparisonDeps } from '../pipeline/compare.ts';
+import { getCheckEnforcementLevels } from '../pipeline/entry-points.ts';
+import { buildRecordChanges } from '../pipeline/records.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
-import { type CoverageLookup, viewOutcome } from './coverage.ts';
+import { type CollectionCoverageLookup, viewPlanOutcome } from './coverage.ts';
 import { diffMergedPillar } from './diff-rows.ts';
 import { findAllSchemaViolations, findBrokenReferences, findEffects } from './effects.ts';
 import { readEstateDiff } from './estate-diff.ts';
@@ -95,14 +95,14 @@ after(() => schemas[Symbol.asyncDispose]());
 
 /** Returns a function that throws if the pipeline would reject the given mutations. */
 function createWriteCheck(
-  store: EffectDeps['store'],
-  references: EffectDeps['references'],
-  verdicts = getVerdicts('pillar', WRITE),
+  store: MinionComparisonDeps['store'],
+  references: MinionComparisonDeps['references'],
+  verdicts = getCheckEnforcementLevels('pillar', WRITE),
 ) {
   const read = async () => ({ incarnation: '', tick: 0 });
   const clock = { read, getCached: read, record() {} };
   return async (mutations: Mutation[]) => {
-    const change = { mutations, records: await compareRecords(store as Estate['store'], mutations) };
+    const change = { mutations, records: await buildRecordChanges(store as Estate['store'], mutations) };
     const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
     for (const { name, run } of [checks.referenceCheck, checks.schemaCheck]) {
       const [finding] = await run({} as ChangeCheckDeps, { actor: {}, effects } as CheckSubject);
@@ -210,7 +210,7 @@ test('reports a change once for all the minions it reaches, including through re
   ]);
   assert.deepEqual(await estate.rows(putMinion('e', ['db'], 'absent')), [
     ['app', undefined, { url: url('one') }, 'e'],
-    [COLLECTIONS_KEY, undefined, 'db', 'e'],
+    [COLLECTIONS_PILLAR_PATH, undefined, 'db', 'e'],
   ]);
   assert.equal((await estate.effects(create('idle', 'db', 1))).affected, 0);
 });
@@ -392,9 +392,9 @@ test('the effects match the difference between full merges before and after the 
     const tree = createCollectionTree(await store.listCollections());
     const { scopes } = resolveScopes('auto', minion, tree);
     const snapshot = await store.snapshot({ ...EMPTY_QUERY, scopes });
-    const keys = toLayeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
+    const keys = toLayeredPillarKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
     const find = (name: string) => keys.find((key) => key.name === name);
-    const resolver = createOutlineResolver(find, { facts: buildMinionFacts('m', id), maxProblems: 100 });
+    const resolver = createOutlineResolver(find, { facts: buildMinionNameFacts('m', id), maxProblems: 100 });
     const values = new Map(
       keys.filter((key) => !isHiddenKey(key)).map(({ name }) => [name, resolver.resolve(name)]),
     );
@@ -480,12 +480,12 @@ test('the effects match the difference between full merges before and after the 
         new Set([
           ...rows.map(({ shown }) => [shown.path, shown.before, shown.after]),
           ...Array.from(previous.collections.difference(current.collections), (left) => [
-            COLLECTIONS_KEY,
+            COLLECTIONS_PILLAR_PATH,
             left,
             undefined,
           ]),
           ...Array.from(current.collections.difference(previous.collections), (joined) => [
-            COLLECTIONS_KEY,
+            COLLECTIONS_PILLAR_PATH,
             undefined,
             joined,
           ]),
@@ -526,7 +526,7 @@ test('a default strategy affects every name that has no entry of its own, in any
   }
   assert.deepEqual(await listChanges(putMinion('a', ['web', 'idle'])), [
     'app:port m/a',
-    `${COLLECTIONS_KEY} m/a`,
+    `${COLLECTIONS_PILLAR_PATH} m/a`,
   ]);
 });
 
@@ -653,8 +653,8 @@ test('a schema rejects a forced write, but not an automatic one', async () => {
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
   await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
-  const check = (mutation: Mutation, ...args: Parameters<typeof getVerdicts>) =>
-    createWriteCheck(estate.store, estate.references, getVerdicts(...args))([mutation]);
+  const check = (mutation: Mutation, ...args: Parameters<typeof getCheckEnforcementLevels>) =>
+    createWriteCheck(estate.store, estate.references, getCheckEnforcementLevels(...args))([mutation]);
   await assert.rejects(check(bad, 'pillar', { ...WRITE, force: true }), { message });
   await check(bad, 'pillar', { ...WRITE, way: 'emergency' });
   await assert.rejects(estate.check(putMinion('e', ['web'], 'absent')), {
@@ -741,12 +741,12 @@ test('effects are described by the collections that they cover completely', asyn
   );
   const coverage = async (...mutations: Mutation[]) => {
     const { store, references } = estate;
-    let getCoverage: CoverageLookup | undefined;
-    const onCoverage = (lookup: CoverageLookup) => {
+    let getCoverage: CollectionCoverageLookup | undefined;
+    const onCoverage = (lookup: CollectionCoverageLookup) => {
       getCoverage = lookup;
     };
     const effects = await findEffects(store, references, mutations, { onCoverage });
-    return viewOutcome(effects, { getCoverage })?.coverage;
+    return viewPlanOutcome(effects, { getCoverage })?.coverage;
   };
   const web = { id: 'web', count: 4 };
   const db = { id: 'db', count: 2 };

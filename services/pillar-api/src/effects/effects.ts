@@ -2,12 +2,12 @@ import { type Effects, minionEnv, type SchemaViolationRow } from '@colonnade/con
 import type { EstateStore, EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
-import { type ComparedMinion, findReach, streamAffectedMinions } from './affected-minions.ts';
+import { type ComparedMinion, findAffectedCollections, streamAffectedMinions } from './affected-minions.ts';
 import { compareAll } from './compare-all.ts';
-import { findDependencies } from './dependencies.ts';
+import { findValidationDependencies } from './dependencies.ts';
 import { type EstateDiff, readEstateDiff } from './estate-diff.ts';
 import { batchKeys } from './key-batches.ts';
-import type { EffectsOptions, SearchOptions, WatcherFactory } from './options.ts';
+import type { EffectsOptions, ProblemSearchOptions, WatcherFactory } from './options.ts';
 import { compareSchemas, readSchemaChange, readSchemas } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
@@ -36,7 +36,7 @@ export async function findEffects(
   const change = await readEstateDiff(view, mutations);
   const schemaChange = options.schemas && (await readSchemaChange(view, mutations, change));
   const graphs = [await references(), buildChangeGraph(change)];
-  options.onDependencies?.(findDependencies(change, graphs, schemaChange));
+  options.onDependencies?.(findValidationDependencies(change, graphs, schemaChange));
   return await compareAll(view, change, graphs, options, schemaChange);
 }
 
@@ -46,7 +46,7 @@ export async function findEffects(
  * @returns the minions that the watcher wanted
  * @throws ColonnadeError as for `findEffects`
  */
-export async function findWholePillars(
+export async function reportWholePillarsToWatcher(
   store: Store,
   references: ReferenceCache,
   mutations: readonly Mutation[],
@@ -104,11 +104,11 @@ export async function findBrokenReferences(
   view: EstateView,
   estate: EstateDiff,
   graph: ReferenceGraph,
-  options: Pick<SearchOptions, 'within' | 'onBroken'> = {},
+  options: Pick<ProblemSearchOptions, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
   const { within = [BASE_ENV] } = options;
   const names =
-    findReach(estate, within) === 'all'
+    findAffectedCollections(estate, within) === 'all'
       ? graph.targets.keys()
       : await readNames(
           view,

@@ -1,5 +1,5 @@
 import { collectionEnv, isWholeSecret, MERGE_OPTIONS_PILLAR, parseEnv } from '@colonnade/contracts';
-import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
+import type { BatchLookups, EstateView, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
@@ -9,12 +9,12 @@ import { batchKeys } from './key-batches.ts';
 import type { ScopePillars } from './merging.ts';
 import { GRAINS_TARGET } from './reference-graph.ts';
 import {
+  type CollectionsAndEnvs,
   computeCollectionChanges,
-  computeFleetAfter,
+  computeCollectionsAndEnvsAfter,
   computeMinionChanges,
   computePillarChanges,
   EVERY_NAME,
-  type Fleet,
   getExistingPid,
   getMutatedMinionKey,
   listAffectedNames,
@@ -27,7 +27,7 @@ export type EstateDiff = {
   pillars: PillarChanges;
   /** Maps each whole secret that only moves, as it will be stored, to a copy with its earlier ciphertext. */
   reencrypted: ReadonlyMap<PillarRecord, PillarRecord>;
-  fleets: BeforeAfter<Fleet>;
+  fleets: BeforeAfter<CollectionsAndEnvs>;
   /** The changed minions before and after, keyed by `master/id`. */
   minions: BeforeAfter<ReadonlyMap<string, MinionMemberships | undefined>>;
   /** The grains in the new inventories, keyed by `master/id`. */
@@ -46,7 +46,7 @@ const MAX_NAMES_PER_QUERY = 50;
  * @param preloaded pillars that need not be read again
  */
 export async function readStoredPillars(
-  store: Pick<PickReads, 'pickPillars'>,
+  store: Pick<BatchLookups, 'pickPillars'>,
   mutations: readonly Mutation[],
   preloaded: readonly PillarRecord[] = [],
 ): Promise<Map<string, PillarRecord>> {
@@ -66,7 +66,7 @@ export async function readEstateDiff(view: EstateView, mutations: readonly Mutat
     ...indexCollections(await view.listCollections()),
     envs: new Map(masters.map(({ id, envs }) => [id, envs])),
   };
-  const fleets = [fleet, computeFleetAfter(mutations, fleet)] as const;
+  const fleets = [fleet, computeCollectionsAndEnvsAfter(mutations, fleet)] as const;
   const stored = await readMinions(
     view,
     mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
@@ -126,7 +126,7 @@ function findReencrypted(mutations: readonly Mutation[], { removed, added }: Pil
 }
 
 export async function readMinions(
-  view: Pick<PickReads, 'pickMinions'>,
+  view: Pick<BatchLookups, 'pickMinions'>,
   keys: Iterable<string>,
 ): Promise<Map<string, MinionMemberships | undefined>> {
   const minions = new Map<string, MinionMemberships | undefined>();
@@ -135,8 +135,8 @@ export async function readMinions(
   return minions;
 }
 
-export async function readGrains(
-  view: Pick<PickReads, 'pickInventories'>,
+export async function readGrainsBeforeAfter(
+  view: Pick<BatchLookups, 'pickInventories'>,
   keys: Iterable<string>,
   change: EstateDiff,
 ): Promise<Map<string, BeforeAfter<ValueObject>>> {
@@ -155,7 +155,10 @@ export async function readGrains(
  * Returns `base`, the environments, and the branches of these collections, from both before and after the change.
  * @param ids all collections by default
  */
-export function collectSharedScopes(fleets: BeforeAfter<Fleet>, ids?: Iterable<string>): Set<string> {
+export function collectSharedScopes(
+  fleets: BeforeAfter<CollectionsAndEnvs>,
+  ids?: Iterable<string>,
+): Set<string> {
   const envs = fleets.flatMap((fleet) => [...fleet.envs.values()].flat());
   const branches = listBranchScopes(
     fleets,
@@ -165,7 +168,10 @@ export function collectSharedScopes(fleets: BeforeAfter<Fleet>, ids?: Iterable<s
 }
 
 /** Returns those of the scopes that are `base`, an environment or a collection, before or after the change. */
-export function filterSharedScopes(fleets: BeforeAfter<Fleet>, scopes: Iterable<string>): string[] {
+export function filterSharedScopes(
+  fleets: BeforeAfter<CollectionsAndEnvs>,
+  scopes: Iterable<string>,
+): string[] {
   const distinct = [...new Set(scopes)];
   const shared = collectSharedScopes(fleets, extractCollectionIds(distinct));
   return distinct.filter((scope) => shared.has(scope));
@@ -175,7 +181,7 @@ export function extractCollectionIds(scopes: readonly string[]): string[] {
   return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
 }
 
-function listBranchScopes(fleets: BeforeAfter<Fleet>, ids: Iterable<string>): string[] {
+function listBranchScopes(fleets: BeforeAfter<CollectionsAndEnvs>, ids: Iterable<string>): string[] {
   const distinct = [...new Set(ids)];
   return fleets.flatMap(({ tree }) =>
     distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),
@@ -186,7 +192,7 @@ function listBranchScopes(fleets: BeforeAfter<Fleet>, ids: Iterable<string>): st
  * Returns a function that reads these names and the merge options from the given scopes, before and after the changes.
  */
 export function createScopeReader(
-  view: PickReads,
+  view: BatchLookups,
   names: ReadonlySet<string>,
   { removed, added }: PillarChanges,
 ) {

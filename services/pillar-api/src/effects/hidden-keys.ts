@@ -1,9 +1,9 @@
 // Finds the keys that minions don't get because one mapping replaces another instead of merging with it.
 import {
+  createMergeStrategyLookup,
   formatQuantity,
   MERGE_OPTIONS_PILLAR,
   type MergeWarning,
-  readMergeOptions,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { resolveMergeStrategy } from '@colonnade/merge';
@@ -11,7 +11,7 @@ import { isMapping, orderedEntries, type Value, type ValueObject } from '@colonn
 import { describeFieldPath, findField, getMarkerTag, listMarkers } from '@colonnade/value/outline';
 import type { EstateDiff } from './estate-diff.ts';
 import type { ScopePillars } from './merging.ts';
-import { describePillarScope, getPillarContent } from './pillar-content.ts';
+import { describePillarScope, getPillarAsOutline } from './pillar-content.ts';
 
 /** A written mapping. `before` is undefined unless the same place had a mapping. */
 type WrittenMapping = { before: ValueObject | undefined; hasNewRemoval: boolean };
@@ -20,7 +20,7 @@ type HiddenKeys = { cause: PillarRecord; winners: Set<PillarRecord>; keys: Set<s
 
 const MAX_LISTED_KEYS = 5;
 
-export function createHiddenKeyFinder(change: EstateDiff) {
+export function createShadowedKeyFinder(change: EstateDiff) {
   const written = findWrittenMappings(change);
   const names = new Set([...written.keys()].map(({ name }) => name));
   const hiddenByLayer = new Map<PillarRecord, HiddenKeys>();
@@ -37,7 +37,7 @@ export function createHiddenKeyFinder(change: EstateDiff) {
       ? layers.slice(-1)
       : layers.filter((candidate) => written.has(candidate))) {
       const previousMapping = isNewWinner ? undefined : written.get(layer)?.before;
-      const paths = findMissing(getPillarContent(layer), getPillarContent(winner)).filter(
+      const paths = findMissing(getPillarAsOutline(layer), getPillarAsOutline(winner)).filter(
         (path) => findField(previousMapping ?? null, path) === undefined,
       );
       if (paths.length === 0) continue;
@@ -92,12 +92,12 @@ function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateDiff
   );
   const written = new Map<PillarRecord, WrittenMapping>();
   for (const pillar of added) {
-    const content = getPillarContent(pillar);
+    const content = getPillarAsOutline(pillar);
     if (!hasKeys(content) || pillar.name === MERGE_OPTIONS_PILLAR) continue;
     const isRenamed = pillar.tgtType === 'collection' && !fleets[0].collections.has(pillar.tgtId);
     const stored =
       previousByKey.get(getPillarKey(pillar)) ?? (isRenamed ? orphans.get(pillar.name) : undefined);
-    const previousContent = stored && getPillarContent(stored);
+    const previousContent = stored && getPillarAsOutline(stored);
     const before = hasKeys(previousContent) ? previousContent : undefined;
     const hasNewRemoval = pillar.isSecret && !collectRemovals(content).isSubsetOf(collectRemovals(before));
     written.set(pillar, { before, hasNewRemoval });
@@ -108,7 +108,9 @@ function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateDiff
 /** Whether a name could be deep-merged, and no merge option says whether it should be. */
 function isUndecided(name: string, scopes: readonly ScopePillars[]): boolean {
   const options = scopes.flatMap((scope) => scope.get(MERGE_OPTIONS_PILLAR)?.value ?? []);
-  return resolveMergeStrategy(name, 'deep') === 'deep' && readMergeOptions(options)(name) === undefined;
+  return (
+    resolveMergeStrategy(name, 'deep') === 'deep' && createMergeStrategyLookup(options)(name) === undefined
+  );
 }
 
 /** Returns the paths that only a deep merge would keep. A null only sets the order of keys, so it is no loss. */

@@ -1,4 +1,4 @@
-import { COLLECTIONS_KEY } from '@colonnade/contracts';
+import { COLLECTIONS_PILLAR_PATH } from '@colonnade/contracts';
 import { type CollectionTree, withAncestors } from '@colonnade/merge';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import type { PillarComparison } from './compare.ts';
@@ -17,14 +17,14 @@ export function createMembershipComparer(trees: BeforeAfter<CollectionTree>) {
     const buildRows = (side: 'before' | 'after', ids: Set<string>) =>
       Array.from(ids, (id) => ({
         key: `${side} ${id}`,
-        bytes: COLLECTIONS_KEY.length + id.length,
-        shown: { path: COLLECTIONS_KEY, [side]: id },
+        bytes: COLLECTIONS_PILLAR_PATH.length + id.length,
+        shown: { path: COLLECTIONS_PILLAR_PATH, [side]: id },
       }));
     const rows = [
       ...buildRows('before', before.difference(after)),
       ...buildRows('after', after.difference(before)),
     ];
-    const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], schemaChecks: [] };
+    const outcome = { name: COLLECTIONS_PILLAR_PATH, env: undefined, rows, broken: [], schemaChecks: [] };
     return rows.length === 0 ? [] : [{ ...outcome, fails: false, more: false }];
   };
   return (collections: BeforeAfter<readonly string[]>): readonly PillarComparison[] => {

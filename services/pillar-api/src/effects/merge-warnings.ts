@@ -2,7 +2,7 @@
 // another mapping, and a certificate that lasts too long.
 import {
   formatQuantity,
-  getLongCertificateWarnings,
+  getCertificateLifetimeWarnings,
   getMergeOptionsWarnings,
   MERGE_OPTIONS_PILLAR,
   type MergeWarning,
@@ -13,9 +13,9 @@ import { isMapping, orderedEntries, type Value } from '@colonnade/value';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, findField, getMarkerTag, isMarker, listMarkers } from '@colonnade/value/outline';
 import type { EstateDiff } from './estate-diff.ts';
-import { createHiddenKeyFinder } from './hidden-keys.ts';
+import { createShadowedKeyFinder } from './hidden-keys.ts';
 import { findLayers, type ScopePillars } from './merging.ts';
-import { describePillarScope, getPillarContent } from './pillar-content.ts';
+import { describePillarScope, getPillarAsOutline } from './pillar-content.ts';
 
 /** A written pillar that may deserve a warning. */
 type WarningCandidate = {
@@ -37,7 +37,7 @@ const MAX_WARNINGS = 100;
 export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = false, isSample = false) {
   const { pillars, fleets } = change;
   const { removed, added } = pillars;
-  const hiddenKeys = createHiddenKeyFinder(change);
+  const hiddenKeys = createShadowedKeyFinder(change);
   const previousByPid = new Map(removed.map((pillar) => [pillar.pid, pillar]));
   const candidates = new Map<PillarRecord, WarningCandidate>();
   for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS_PILLAR)) {
@@ -51,14 +51,14 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
     const hasRule = pillar.tgtType === 'collection' && Boolean(fleets[1].collections.get(pillar.tgtId)?.rule);
     const writtenPaths =
       checksAllPillars || (before === undefined && hasRule) ? findWrittenPaths(pillar, before) : [];
-    const isLosing = !isSample && writtenPaths.length > 0 && !isPlaceholder(getPillarContent(pillar));
+    const isLosing = !isSample && writtenPaths.length > 0 && !isPlaceholder(getPillarAsOutline(pillar));
     // After a single write, the CLI warns of long certificates itself, so that scripts and scoped roles are told too.
     const details =
       pillar.isSecret && !checksAllPillars
-        ? getLongCertificateWarnings(
+        ? getCertificateLifetimeWarnings(
             pillar.name,
-            before && getPillarContent(before),
-            getPillarContent(pillar),
+            before && getPillarAsOutline(before),
+            getPillarAsOutline(pillar),
           )
         : [];
     if (isLosing || references.length + details.length > 0)
@@ -120,7 +120,7 @@ function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: read
   if (!candidate.isLosing && candidate.references.length === 0) return;
   const { layers = [], strategy = 'whole' } = findLayers(scopes, pillar.name) ?? {};
   if (candidate.isLosing) {
-    const contents = layers.map((origin) => ({ origin, value: getPillarContent(origin) }));
+    const contents = layers.map((origin) => ({ origin, value: getPillarAsOutline(origin) }));
     const traced = traceMerge(contents, strategy, (mapping) => getMarkerTag(mapping) !== undefined);
     const origins = traced.filter(({ path }) =>
       candidate.writtenPaths.some((writtenPath) => overlaps(writtenPath, path)),
@@ -132,9 +132,9 @@ function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: read
   const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
   candidate.references = candidate.references.filter((path) => {
     const replaced = lowerLayers.findLast(
-      (layer) => findField(getPillarContent(layer) ?? null, path) !== undefined,
+      (layer) => findField(getPillarAsOutline(layer) ?? null, path) !== undefined,
     );
-    const value = replaced && findField(getPillarContent(replaced) ?? null, path)?.value;
+    const value = replaced && findField(getPillarAsOutline(replaced) ?? null, path)?.value;
     if (replaced === undefined || !isMapping(value) || getMarkerTag(value) !== undefined) return true;
     candidate.details.push(
       `the reference at ${describeFieldPath(path, pillar.name)} in ${describePillarScope(pillar)} replaces the whole mapping from ${describePillarScope(replaced)} instead of merging with it. To keep that mapping, refer to single fields`,
@@ -167,8 +167,8 @@ function describeLoss(
 /** Returns the paths at which a pillar has new values. A pillar that is new in its place is new as a whole. */
 function findWrittenPaths(pillar: PillarRecord, before: PillarRecord | undefined): string[][] {
   const isSamePlace = before?.pillarenv === pillar.pillarenv && before.name === pillar.name;
-  const previous = isSamePlace ? getPillarContent(before) : undefined;
-  const current = getPillarContent(pillar);
+  const previous = isSamePlace ? getPillarAsOutline(before) : undefined;
+  const current = getPillarAsOutline(pillar);
   if (previous === undefined || current === undefined) return [[]];
   const differences = [...findDifferences(previous, current, isMarker)];
   // A removal can take effect even though the pillar no longer supplies anything at that path.
@@ -181,7 +181,7 @@ function overlaps(path: readonly string[], other: readonly string[]): boolean {
 }
 
 function listReferencePaths(pillar: PillarRecord): string[][] {
-  return listMarkers((pillar.isSecret ? getPillarContent(pillar) : null) ?? null)
+  return listMarkers((pillar.isSecret ? getPillarAsOutline(pillar) : null) ?? null)
     .filter(({ tag }) => tag === '!ref' || tag === '!secret-ref')
     .map(({ path }) => path.map(String));
 }

@@ -3,12 +3,12 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import {
   createOutlineResolver,
   isHiddenKey,
-  type LayeredKey,
+  type LayeredPillarKey,
   type MarkerProblem,
   mergeScopes,
   mergeValues,
   type OutlineResolution,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 
@@ -16,8 +16,8 @@ export type ScopePillars = ReadonlyMap<string, PillarRecord>;
 export type LayerConverter = (layer: PillarRecord) => PillarRecord;
 
 /** The pillar of one minion, merged name by name and without decrypting. */
-export type PillarMerge = {
-  find(name: string): LayeredKey | undefined;
+export type LazyMergedPillar = {
+  find(name: string): LayeredPillarKey | undefined;
   /** `value` is undefined if the minion does not get the name. */
   resolve(
     name: string,
@@ -49,14 +49,14 @@ function toFactPlaceholder(fact: string): string {
  */
 export function createMerger(
   convert?: LayerConverter,
-): (scopes: readonly ScopePillars[], grains?: ValueObject) => PillarMerge {
+): (scopes: readonly ScopePillars[], grains?: ValueObject) => LazyMergedPillar {
   const mergePlain = createPlainMerger();
   const start = (
     scopes: readonly ScopePillars[],
     grains: ValueObject = NO_GRAINS,
     assumeGrains = grains === NO_GRAINS,
-  ): PillarMerge => {
-    const keys = new Map<string, LayeredKey | undefined>();
+  ): LazyMergedPillar => {
+    const keys = new Map<string, LayeredPillarKey | undefined>();
     const find = (name: string) => {
       if (!keys.has(name)) keys.set(name, findLayers(scopes, name, convert));
       return keys.get(name);
@@ -69,7 +69,7 @@ export function createMerger(
       showStops: true,
       maxProblems: MAX_PROBLEMS,
     });
-    const resolve: PillarMerge['resolve'] = (name, includeHidden) => {
+    const resolve: LazyMergedPillar['resolve'] = (name, includeHidden) => {
       const key = find(name);
       if (key === undefined || (!includeHidden && isHiddenKey(key))) return { value: undefined, faults: [] };
       if (!key.layers.some(({ isSecret }) => isSecret))
@@ -103,17 +103,17 @@ export function findLayers(
   scopes: readonly ScopePillars[],
   name: string,
   convert?: LayerConverter,
-): LayeredKey | undefined {
+): LayeredPillarKey | undefined {
   const records = scopes.flatMap((scope) =>
     [scope.get(name) ?? [], scope.get(MERGE_OPTIONS_PILLAR) ?? []].flat(),
   );
-  return toLayeredKeys(mergeScopes([name], () => (convert ? records.map(convert) : records)))[0];
+  return toLayeredPillarKeys(mergeScopes([name], () => (convert ? records.map(convert) : records)))[0];
 }
 
 /** Merges each distinct list of shared layers once, then merges the minion's own layer on top. */
-function createPlainMerger(): (key: LayeredKey) => Value {
+function createPlainMerger(): (key: LayeredPillarKey) => Value {
   const merged = new Map<string, Value>();
-  const mergeShared = (layers: readonly PillarRecord[], strategy: LayeredKey['strategy']): Value => {
+  const mergeShared = (layers: readonly PillarRecord[], strategy: LayeredPillarKey['strategy']): Value => {
     // Key by object identity, because a stored pillar and its changed version have the same pid.
     const key = [strategy, ...layers.map((layer) => getLayerId(layer))].join();
     if (!merged.has(key))

@@ -103,6 +103,6 @@ function createCollectionFilter(tree: CollectionTree, hasLayers: (scope: string)
   };
 }
 
-export function collectNames({ scopes, schemas }: MinionGroup): Set<string> {
+export function collectGroupPillarNames({ scopes, schemas }: MinionGroup): Set<string> {
   return new Set([...scopes.flat(), schemas[1]].flatMap((scope) => [...scope.keys()]));
 }

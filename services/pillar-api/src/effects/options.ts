@@ -1,9 +1,9 @@
-import type { Compatibility, MergeWarning } from '@colonnade/contracts';
+import type { CompatibilityRelease, MergeWarning } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { ComparedMinion } from './affected-minions.ts';
 import type { PillarComparison } from './compare.ts';
-import type { CoverageLookup } from './coverage.ts';
-import type { PillarDependencies } from './dependencies.ts';
+import type { CollectionCoverageLookup } from './coverage.ts';
+import type { ValidationDependencies } from './dependencies.ts';
 import type { EstateDiff } from './estate-diff.ts';
 import type { LayerConverter } from './merging.ts';
 import type { SchemaRunner } from './schema-violations.ts';
@@ -29,7 +29,7 @@ export type WatcherFactory = (change: EstateDiff) => EffectsWatcher;
 export type EffectsOptions = {
   watch?: WatcherFactory | undefined;
   /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
-  compatibility?: Compatibility;
+  compatibility?: CompatibilityRelease;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */
   firstBroken?: boolean;
   /** Validates pillars against their schemas. If omitted, schemas are not checked. */
@@ -37,9 +37,9 @@ export type EffectsOptions = {
   /** Skips comparing values, and checks only the names that have a schema. */
   onlyViolations?: boolean;
   /** Called with the names that the reported problems depend on. */
-  onDependencies?(dependencies: PillarDependencies): void;
+  onDependencies?(dependencies: ValidationDependencies): void;
   /** Not called if the change names only a few minions. */
-  onCoverage?: ((getCoverage: CoverageLookup) => void) | undefined;
+  onCoverage?: ((getCoverage: CollectionCoverageLookup) => void) | undefined;
   /** Called with the written pillars that lose, or that hide a mapping or are hidden by one. */
   onWarnings?: ((warnings: MergeWarning[]) => void) | undefined;
   /** Checks whether any written pillar loses. By default, only new ones in collections with a rule are checked. */
@@ -50,7 +50,7 @@ export type EffectsOptions = {
 };
 
 /** The options of a search for the problems that the estate already has. */
-export type SearchOptions = {
+export type ProblemSearchOptions = {
   /** Compares against an estate without pillars, so that every problem counts as new. */
   againstEmpty?: boolean;
   within?: readonly string[] | undefined;

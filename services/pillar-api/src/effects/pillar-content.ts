@@ -5,7 +5,7 @@ import { valueToOutline } from '@colonnade/value/outline';
 import { findReferenceTargets } from './reference-graph.ts';
 
 /** Returns the pillar as an outline, or undefined if it is a whole secret or cannot be read. */
-export function getPillarContent(pillar: PillarRecord): Value | undefined {
+export function getPillarAsOutline(pillar: PillarRecord): Value | undefined {
   if (!pillar.isSecret) return valueToOutline(pillar.value);
   return findReferenceTargets(pillar) && readOutline(pillar.value)?.value;
 }

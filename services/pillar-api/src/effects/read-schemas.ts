@@ -3,7 +3,7 @@ import type { EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store'
 import { BASE_ENV } from '@colonnade/merge';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import type { EstateDiff } from './estate-diff.ts';
-import type { Fleet } from './simulate-mutations.ts';
+import type { CollectionsAndEnvs } from './simulate-mutations.ts';
 
 /** How a set of mutations affects the estate's schemas. */
 export type SchemaChange = {
@@ -64,7 +64,7 @@ export function compareSchemas(
   };
 }
 
-function getSchemaEnv({ collectionId }: SchemaDraft, fleet: Fleet | undefined): string {
+function getSchemaEnv({ collectionId }: SchemaDraft, fleet: CollectionsAndEnvs | undefined): string {
   if (collectionId === undefined) return BASE_ENV;
   return collectionEnv(collectionId, fleet?.collections.get(collectionId)?.owner);
 }

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { batchKeys } from './key-batches.ts';
 import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
 
@@ -25,7 +25,7 @@ export function createReferenceCache(store: Store): ReferenceCache {
 
 /** @returns undefined if the store no longer knows what has changed */
 async function catchUp(store: Store, { clock: since, graph }: CachedGraph): Promise<CachedGraph | undefined> {
-  const { clock, changed } = await readChanges(store, since);
+  const { clock, changed } = await readClockAndChangedKeys(store, since);
   if (changed === 'all') return undefined;
   const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
   for await (const pillarenv of batchKeys(scopes))
@@ -54,7 +54,7 @@ function shareNextRun<T>(work: () => Promise<T>): () => Promise<T> {
 }
 
 async function readAll(store: Store): Promise<CachedGraph> {
-  const { clock } = await readChanges(store, undefined);
+  const { clock } = await readClockAndChangedKeys(store, undefined);
   const graph = createReferenceGraph();
   const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));
   for await (const pillar of iterateRows(readPage)) addPillarToGraph(graph, pillar);

@@ -1,7 +1,7 @@
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  isGeneratedName,
+  isGeneratedPillarName,
   isGrainReference,
   listMarkerReferences,
   listMarkers,
@@ -47,7 +47,7 @@ export function findReferenceTargets({ value }: Pick<Pillar, 'value'>): string[]
 export function addPillarToGraph({ targets, referrers, recipes }: ReferenceGraph, pillar: Pillar): void {
   const referencedNames = findReferenceTargets(pillar);
   const outline = referencedNames && readOutline(pillar.value);
-  const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedName).length : 0;
+  const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedPillarName).length : 0;
   if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
   for (const target of referencedNames ?? [pillar.name]) {
     targets.set(pillar.name, (targets.get(pillar.name) ?? new Set()).add(target));

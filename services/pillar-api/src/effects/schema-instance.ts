@@ -1,7 +1,7 @@
 import {
   GENERATED_PLACEHOLDER,
   isSecretStandIn,
-  type MinionFacts,
+  type MinionNameFacts,
   type OutlineResolution,
 } from '@colonnade/merge';
 import { isMapping, orderedEntries, stringifyCanonical, toOrderedObject, type Value } from '@colonnade/value';
@@ -20,7 +20,7 @@ const FACT = /\$\{colonnade:(minion|host|master)\}/gu;
 export function toSchemaInstance(
   { value, isMarked }: OutlineResolution,
   hasMarkers: boolean,
-  facts: MinionFacts | undefined,
+  facts: MinionNameFacts | undefined,
 ): SchemaInstance {
   const unknown: string[] = [];
   // Each placeholder is different, so that a list of secrets satisfies `uniqueItems`.
@@ -28,7 +28,7 @@ export function toSchemaInstance(
   const convertText = (text: string, path: string) => {
     if (text.includes(GENERATED_PLACEHOLDER)) return createPlaceholder(path, SECRET_PLACEHOLDER);
     if (facts === undefined) return text.includes(`\${colonnade:`) ? createPlaceholder(path) : text;
-    return text.replaceAll(FACT, (_, fact: keyof MinionFacts) => facts[fact]);
+    return text.replaceAll(FACT, (_, fact: keyof MinionNameFacts) => facts[fact]);
   };
   const convert = (node: Value, path: string): Value => {
     if (typeof node === 'string') return convertText(node, path);

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError, formatFileScope, type SchemaViolationRow } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { buildMinionFacts, type MinionFacts } from '@colonnade/merge';
+import { buildMinionNameFacts, type MinionNameFacts } from '@colonnade/merge';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ValidationCase } from '../schemas/new-violations.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { SchemaViolation } from '../schemas/validator.ts';
-import type { PillarComparison, SchemaCheck } from './compare.ts';
+import type { PendingSchemaCheck, PillarComparison } from './compare.ts';
 import { pointerToSteps } from './diff-rows.ts';
 import { getSchemaScope } from './read-schemas.ts';
 import { toSchemaInstance } from './schema-instance.ts';
@@ -19,24 +19,27 @@ import type { EffectsTally } from './tally.ts';
 export type SchemaRunner = Pick<SchemaEngine, 'findNewViolations'>;
 
 export type PillarViolation = Pick<SchemaViolationRow, 'name' | 'path' | 'reason' | 'scope'>;
-type PendingCase = { check: SchemaCheck; validationCase: ValidationCase };
+type PendingCase = { check: PendingSchemaCheck; validationCase: ValidationCase };
 
 /** Each request to the schema thread gets one second regardless of its size, so batches must stay small. */
 const BATCH_CHARS = 256 * 1024;
 const MISSING: SchemaViolation = { path: '', message: 'is required, but missing' };
 
 /** Collects the schema checks of several minions and runs them in batches. */
-export function createBatchValidator(
+export function createBatchSchemaValidator(
   runner: SchemaRunner | undefined,
   tally: EffectsTally,
   pause: () => Promise<void>,
 ) {
   const caller = randomUUID();
-  let violationsByCheck = new WeakMap<SchemaCheck, readonly PillarViolation[]>();
+  let violationsByCheck = new WeakMap<PendingSchemaCheck, readonly PillarViolation[]>();
   let pending: { minion: MinionMemberships | undefined; outcomes: readonly PillarComparison[] }[] = [];
 
   /** @returns the case for the schema thread to validate, if any */
-  function prepare(check: SchemaCheck, facts: MinionFacts | undefined): ValidationCase | undefined {
+  function prepare(
+    check: PendingSchemaCheck,
+    facts: MinionNameFacts | undefined,
+  ): ValidationCase | undefined {
     const { schemas, values, hasMarkers } = check;
     const [before, after] = values;
     // A new minion may get the missing keys from its own pillars.
@@ -72,7 +75,7 @@ export function createBatchValidator(
       for (const check of outcomes.flatMap(({ schemaChecks }) => schemaChecks)) {
         const validationCase = violationsByCheck.has(check)
           ? undefined
-          : prepare(check, minion && buildMinionFacts(minion.master, minion.id));
+          : prepare(check, minion && buildMinionNameFacts(minion.master, minion.id));
         if (validationCase === undefined) continue;
         const key = `${check.schemas[0] === undefined} ${check.schemas[1].id}`;
         const batch = batches.get(key) ?? { cases: [], chars: 0 };
@@ -132,7 +135,7 @@ export function createBatchValidator(
 }
 
 function toPillarViolation(
-  { schemas: [, schema], values: [, after] }: SchemaCheck,
+  { schemas: [, schema], values: [, after] }: PendingSchemaCheck,
   { path, message }: SchemaViolation,
 ): PillarViolation {
   const { name } = schema;

@@ -19,7 +19,7 @@ export type MinionMemberships = Pick<MinionRecord, 'master' | 'id' | 'collection
 };
 
 /** The collections, and the environments of each master. */
-export type Fleet = CollectionIndex & { envs: ReadonlyMap<string, readonly string[]> };
+export type CollectionsAndEnvs = CollectionIndex & { envs: ReadonlyMap<string, readonly string[]> };
 
 /** An updated pillar appears in both lists. */
 export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
@@ -44,7 +44,7 @@ export function getNewValue(mutation: Mutation): Value {
 }
 
 /** Returns a mutation with the value that its deferred step has produced. */
-export function withFinalValue<M extends Mutation>(mutation: M, value: Value): M {
+export function withDeferredStepValue<M extends Mutation>(mutation: M, value: Value): M {
   const { deferred: _, ...rest } = mutation as M & { deferred?: unknown };
   return (
     'record' in mutation ? { ...rest, record: { ...mutation.record, value } } : { ...rest, value }
@@ -122,7 +122,10 @@ export function listAffectedNames(pillars: Iterable<Pick<PillarRecord, 'name' | 
   });
 }
 
-export function computeFleetAfter(mutations: readonly Mutation[], before: Fleet): Fleet {
+export function computeCollectionsAndEnvsAfter(
+  mutations: readonly Mutation[],
+  before: CollectionsAndEnvs,
+): CollectionsAndEnvs {
   const envs = new Map(before.envs);
   for (const mutation of mutations)
     if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
@@ -135,7 +138,7 @@ export function computeFleetAfter(mutations: readonly Mutation[], before: Fleet)
 /** Returns the changed collections by ID. Deleted collections map to undefined. */
 export function computeCollectionChanges(
   mutations: readonly Mutation[],
-  stored: Fleet['collections'],
+  stored: CollectionsAndEnvs['collections'],
 ): Map<string, CollectionRecord | undefined> {
   const changed = new Map<string, CollectionRecord | undefined>();
   for (const mutation of mutations.filter(isCollectionMutation)) {

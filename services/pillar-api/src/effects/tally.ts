@@ -13,12 +13,12 @@ const WITHHELD = Symbol('withheld');
 const OMITTED_NAMES = Symbol('omitted names');
 
 /** Whether all minions of a row have a broken reference in its pillar, so that none would get the value yet. */
-export function isWithheld(row: Row): boolean {
+export function isBlockedByBrokenReference(row: Row): boolean {
   return WITHHELD in row;
 }
 
 /** Counts the pillar names that have more rows than `effects` lists. */
-export function countOmittedNames(effects: Effects & { [OMITTED_NAMES]?: number }): number {
+export function countTruncatedPillarNames(effects: Effects & { [OMITTED_NAMES]?: number }): number {
   return effects[OMITTED_NAMES] ?? 0;
 }
 

@@ -1,12 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
-  AUDIT_REASON,
-  AUDIT_RESULT,
-  AUDIT_SUMMARY,
   type AuditResult,
   ColonnadeError,
   clipText,
   LIMITS,
+  REASON_ANNOTATION,
+  RESULT_ANNOTATION,
+  SUMMARY_ANNOTATION,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
@@ -25,13 +25,13 @@ export async function collectAnnotations<T>(
   handle: () => Promise<T>,
 ): Promise<T> {
   const context: { notes: typeof annotations | undefined } = { notes: annotations };
-  const callerReason = annotations[AUDIT_REASON];
+  const callerReason = annotations[REASON_ANNOTATION];
   try {
     return await annotationStorage.run(context, handle);
   } catch (error) {
-    if (STORED_RESULTS.has(annotations[AUDIT_RESULT] ?? '')) throw error;
-    if (callerReason === undefined) delete annotations[AUDIT_REASON];
-    else annotations[AUDIT_REASON] = callerReason;
+    if (STORED_RESULTS.has(annotations[RESULT_ANNOTATION] ?? '')) throw error;
+    if (callerReason === undefined) delete annotations[REASON_ANNOTATION];
+    else annotations[REASON_ANNOTATION] = callerReason;
     throw error;
   } finally {
     context.notes = undefined;
@@ -46,12 +46,12 @@ export function annotateAudit(annotations: Readonly<Record<string, string>>): vo
  * Adds a summary to the audit record when the object alone doesn't show what a write did. It must not contain values.
  */
 export function recordAuditSummary(summary: string): void {
-  annotateAudit({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
+  annotateAudit({ [SUMMARY_ANNOTATION]: clipText(summary, LIMITS.auditSearchChars) });
 }
 
 /** Records what became of the request's change. A follow-up write doesn't replace the result of the first. */
 export function recordAuditResult(result: AuditResult): void {
-  annotateAudit({ [AUDIT_RESULT]: getCurrentAnnotation(AUDIT_RESULT) ?? result });
+  annotateAudit({ [RESULT_ANNOTATION]: getCurrentAnnotation(RESULT_ANNOTATION) ?? result });
 }
 
 export function getCurrentAnnotation(name: string): string | undefined {
@@ -59,7 +59,7 @@ export function getCurrentAnnotation(name: string): string | undefined {
 }
 
 export function getCurrentReason(): string | undefined {
-  return getCurrentAnnotation(AUDIT_REASON);
+  return getCurrentAnnotation(REASON_ANNOTATION);
 }
 
 /**
@@ -73,7 +73,7 @@ export function parseReasonHeader(header: string | string[] | undefined): Record
   if (Buffer.byteLength(reason) > LIMITS.reasonBytes)
     throw createReasonError(`is longer than ${LIMITS.reasonBytes} bytes`);
   if (/\p{Cc}/u.test(reason)) throw createReasonError('must be one line without control characters');
-  return reason === '' ? {} : { [AUDIT_REASON]: reason };
+  return reason === '' ? {} : { [REASON_ANNOTATION]: reason };
 }
 
 function decode(header: string): string | undefined {

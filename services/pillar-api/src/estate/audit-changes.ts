@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { buildPillarRef, type ChangedObject } from '@colonnade/audit';
+import { buildPillarObjectRef, type ChangedObject } from '@colonnade/audit';
 import {
-  AUDIT_AUTHOR,
-  AUDIT_ENVIRONMENT,
-  AUDIT_MINION,
-  AUDIT_MOVE,
-  AUDIT_PROPOSAL,
-  AUDIT_REASON,
-  AUDIT_RESTORED,
-  AUDIT_RESULT,
+  ENVIRONMENT_ANNOTATION,
+  MINION_ANNOTATION,
+  MOVE_ANNOTATIONS,
   type Operation,
+  PROPOSAL_ANNOTATION,
+  PROPOSAL_AUTHOR_ANNOTATION,
   parseEnv,
+  REASON_ANNOTATION,
+  RESTORED_ANNOTATION,
+  RESULT_ANNOTATION,
 } from '@colonnade/contracts';
 import { getCurrentAnnotation } from './audit-annotations.ts';
 import type { RecordChange } from './pipeline-types.ts';
@@ -19,7 +19,12 @@ import type { RecordChange } from './pipeline-types.ts';
 const changeStorage = new AsyncLocalStorage<ChangedObject[]>();
 
 /** The request's annotations that the record of each of its changes repeats. */
-const INHERITED_ANNOTATIONS = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
+const INHERITED_ANNOTATIONS = [
+  RESULT_ANNOTATION,
+  PROPOSAL_ANNOTATION,
+  PROPOSAL_AUTHOR_ANNOTATION,
+  REASON_ANNOTATION,
+];
 
 type PillarLocation = { pillarenv: string; name: string };
 
@@ -60,11 +65,11 @@ export function toAuditChange(record: RecordChange): ChangedObject | undefined {
   if (pillar === undefined) return undefined;
   const isMove = before && after && (before.name !== after.name || before.pillarenv !== after.pillarenv);
   const extraAnnotations = isRestored
-    ? { [AUDIT_RESTORED]: 'true' }
+    ? { [RESTORED_ANNOTATION]: 'true' }
     : isMove && buildMoveAnnotations(before, after);
   return {
     verb,
-    objectRef: buildPillarRef(pillar),
+    objectRef: buildPillarObjectRef(pillar),
     annotations: { ...buildScopeAnnotations(pillar.pillarenv).annotations, ...extraAnnotations },
   };
 }
@@ -76,10 +81,10 @@ function getAuditVerb({ before, after }: { before: unknown; after: unknown }): s
 /** Returns the annotations that name both ends of a move or a rename. */
 export function buildMoveAnnotations(from: PillarLocation, to: PillarLocation): Record<string, string> {
   return {
-    [AUDIT_MOVE.from.pillarenv]: from.pillarenv,
-    [AUDIT_MOVE.from.name]: from.name,
-    [AUDIT_MOVE.to.pillarenv]: to.pillarenv,
-    [AUDIT_MOVE.to.name]: to.name,
+    [MOVE_ANNOTATIONS.from.pillarenv]: from.pillarenv,
+    [MOVE_ANNOTATIONS.from.name]: from.name,
+    [MOVE_ANNOTATIONS.to.pillarenv]: to.pillarenv,
+    [MOVE_ANNOTATIONS.to.name]: to.name,
   };
 }
 
@@ -89,8 +94,8 @@ export function buildMoveAnnotations(from: PillarLocation, to: PillarLocation): 
  */
 export function buildScopeAnnotations(pillarenv = ''): Pick<ChangedObject, 'annotations'> {
   const env = parseEnv(pillarenv);
-  if (env.kind === 'minion') return { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } };
+  if (env.kind === 'minion') return { annotations: { [MINION_ANNOTATION]: `${env.master}/${env.minionId}` } };
   return env.kind === 'plain' && env.name !== 'base'
-    ? { annotations: { [AUDIT_ENVIRONMENT]: env.name } }
+    ? { annotations: { [ENVIRONMENT_ANNOTATION]: env.name } }
     : {};
 }

@@ -1,5 +1,5 @@
 import type { EstateStore } from '@colonnade/estate-store';
-import type { DateStore } from '@colonnade/service-kit/date-guard';
+import type { LastSeenDateStore } from '@colonnade/service-kit/date-guard';
 
 const LEASE_NAME = 'last-date';
 
@@ -9,7 +9,7 @@ const LEASE_NAME = 'last-date';
  */
 export function createEstateDateStore(
   store: Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>,
-): DateStore {
+): LastSeenDateStore {
   const read = async (): Promise<string | undefined> => (await store.getLease(LEASE_NAME))?.holder;
   return {
     read,

@@ -8,7 +8,7 @@ import type {
   PillarAddress,
   PillarRecord,
   TaskRecord,
-  TemplateRecord,
+  TaskTemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { toServeField } from './view-fields.ts';
@@ -127,7 +127,7 @@ function toFactsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
 
 export function buildTemplateEvent(
   type: EventTypeFor<'template'>,
-  { id, name }: Pick<TemplateRecord, 'id' | 'name'>,
+  { id, name }: Pick<TaskTemplateRecord, 'id' | 'name'>,
 ): OutboxDraft {
   return buildEstateEvent(type, `/tasks/templates/${encodeURIComponent(id)}`, { id, name });
 }

@@ -1,7 +1,7 @@
 import { LIMITS, type MergeWarning } from '@colonnade/contracts';
-import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, OutboxDraft, WriteBatchResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { BulkStage, ChangeOutcome, ChangeRequest, RecordChange } from './pipeline-types.ts';
+import type { BulkStage, ChangeEvaluation, ChangeRequest, RecordChange } from './pipeline-types.ts';
 
 /** Mutations that affect no minion's pillar and that protections never hold. */
 export type BookkeepingMutation = Extract<
@@ -9,7 +9,7 @@ export type BookkeepingMutation = Extract<
   { kind: `${'token' | 'service' | 'proposal' | 'reviews'}.${string}` }
 >;
 
-export type CommittedWrite = WriteResult & { atMs: number };
+export type CommittedWrite = WriteBatchResult & { atMs: number };
 
 /** The routes' interface to the estate, implemented in pipeline/submit.ts. */
 export type Estate = {
@@ -24,7 +24,7 @@ export type Estate = {
     change: ChangeRequest | (() => Promise<ChangeRequest>),
   ): Promise<CommittedWrite & { warnings: string[] }>;
   /** Runs the pipeline up to the gate, and returns problems instead of throwing them. */
-  preview(change: ChangeRequest): Promise<ChangeOutcome>;
+  preview(change: ChangeRequest): Promise<ChangeEvaluation>;
   /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
   openStage(): BulkStage;
   /**

@@ -3,7 +3,7 @@ import {
   type CloudEvent,
   ColonnadeError,
   cloudEventType,
-  ESTATE_SOURCE,
+  ESTATE_EVENT_SOURCE,
   encode,
   eventMsgId,
   eventSubject,
@@ -11,20 +11,24 @@ import {
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
-import type { EstateStore, Lease, OutboxRow } from '@colonnade/estate-store';
+import type { EstateStore, OutboxRow, StoredLease } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
-import { createLease, type JobLeaseOptions, type NextRound } from '@colonnade/service-kit/jobs';
+import {
+  createManuallyRenewedLease,
+  type JobLeaseOptions,
+  type NextRound,
+} from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { withSpan } from '@colonnade/service-kit/spans';
 import type { Telemetry } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
-import { readChanges } from './read-snapshot.ts';
+import { readClockAndChangedKeys } from './read-snapshot.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;
   bus: Pick<Bus, 'publishDurable' | 'publishBatch' | 'isConnected'>;
   telemetry: Pick<Telemetry, 'relayed' | 'relayLeaseChanged'>;
-  lease: JobLeaseOptions<Lease>;
+  lease: JobLeaseOptions<StoredLease>;
   /** How many milliseconds `finish` keeps publishing. */
   drainMs?: number;
 };
@@ -79,7 +83,7 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
     if (fence === undefined) return;
     // Read again under the lease, so as not to repeat rows that the previous holder published and dropped.
     const rows = await store.readOutbox(BATCH_ROWS);
-    const { clock } = await readChanges(store);
+    const { clock } = await readClockAndChangedKeys(store);
     let lastPublished: OutboxRow | undefined;
     try {
       const traced = rows.map(splitTrace);
@@ -122,17 +126,17 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
 
 /** The relay keeps its lease between rounds, and renews it only while there are events. An idle relay writes nothing. */
 function createLeadership({ lease: leaseOptions, telemetry }: RelayOptions) {
-  const lease = createLease(leaseOptions);
+  const lease = createManuallyRenewedLease(leaseOptions);
   // A publish may use its whole budget, and must still finish before the lease expires.
   const marginMs = Math.min(leaseOptions.ttlMs / 2, PUBLISH_BUDGET_MS);
-  let currentLease: Lease | undefined;
+  let currentLease: StoredLease | undefined;
   let retryAtMs = 0;
   return {
     /**
      * Acquires the lease, or renews it well before it expires.
      * @returns undefined while another process holds it
      */
-    async acquire(): Promise<Lease | undefined> {
+    async acquire(): Promise<StoredLease | undefined> {
       const nowMs = performance.now();
       if (
         currentLease === undefined
@@ -202,7 +206,7 @@ function toMessage(row: OutboxRow, incarnation: string): DurableMessage {
   const event: CloudEvent = {
     specversion: '1.0',
     id: `${incarnation}.${row.tick}.${row.index}`,
-    source: ESTATE_SOURCE,
+    source: ESTATE_EVENT_SOURCE,
     type: cloudEventType(row.type),
     subject: row.subject,
     time: new Date(row.timeMs).toISOString(),

@@ -3,7 +3,7 @@ import type { ChangedObject } from '@colonnade/audit';
 import type {
   CallContext,
   ColonnadeError,
-  Coverage,
+  EffectCollectionCoverage,
   Effects,
   InventoryFacts,
   MergeWarning,
@@ -14,31 +14,31 @@ import type {
 import type {
   Clock,
   CollectionRecord,
-  DeferredStep,
+  DeferredSecretStep,
   InventoryRecord,
   MasterRecord,
   MinionRecord,
   Mutation,
   OutboxDraft,
+  OutsideServiceRecord,
   PillarDraft,
   PillarRecord,
   ProposedWrite,
   ProtectionClearance,
-  ProtectionPass,
+  ProtectionExemption,
   ProtectionRecord,
   RepositoryRecord,
   SavedResponseDraft,
   SchemaRecord,
-  ServiceRecord,
   TaskRecord,
-  TemplateRecord,
+  TaskTemplateRecord,
   WriteBasis,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
 
 /** The kind of entry point that a change comes through. pipeline/entry-points.ts says which checks apply to each. */
-export type EntryPoint =
+export type ChangeEntryPoint =
   | ('pillar' | 'schema' | 'git' | 'import' | 'membership' | 'rule' | 'inventory' | 'minion')
   | ('task' | 'rotation' | 'settings' | 'automatic');
 
@@ -61,7 +61,7 @@ export type Actor = {
 };
 
 /** Returns the actor for a change that is not part of a user's request. */
-export function createNamedActor(name: string): Actor {
+export function createRequestlessActor(name: string): Actor {
   return { name, way: 'write', force: false };
 }
 
@@ -69,7 +69,7 @@ export function createNamedActor(name: string): Actor {
 export type EstateWrite = { mutations: readonly Mutation[]; events?: readonly OutboxDraft[] };
 
 export type ChangeRequest = EstateWrite & {
-  door: EntryPoint;
+  door: ChangeEntryPoint;
   actor: Actor;
   /** Replaces the caller in the check of rights, because a repository lends its own permissions to a plan or a job. */
   principal?: Principal;
@@ -92,7 +92,7 @@ export type ChangeRequest = EstateWrite & {
    * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
    * proposal.
    */
-  proposal?: { passes?: readonly ProtectionPass[]; ending?: EstateWrite } | undefined;
+  proposal?: { passes?: readonly ProtectionExemption[]; ending?: EstateWrite } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that its entry point only reports. */
   showsEffects?: boolean;
   /** Makes a preview test the written rules against every minion, even if none changes, and predict what holds it. */
@@ -100,9 +100,9 @@ export type ChangeRequest = EstateWrite & {
   /** Makes a preview without problems warn of the surprises for the minions with these scopes, instead of for all. */
   warningScopes?: readonly string[] | undefined;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
-  onRecords?(outcome: ChangeOutcome): void;
+  onRecords?(outcome: ChangeEvaluation): void;
   /** The change's outcome, if the entry point has just previewed it. */
-  previewed?: ChangeOutcome | undefined;
+  previewed?: ChangeEvaluation | undefined;
   signal?: AbortSignal;
 };
 
@@ -120,7 +120,7 @@ type BeforeAndAfter<Before, After = Before> = { before: Before | undefined; afte
 /** Until the commit, a record lacks the fields that the store fills in. */
 type DraftChange<R> = BeforeAndAfter<R, Partial<R>>;
 
-export type PillarChange = BeforeAndAfter<PillarDraft> & {
+export type PillarRecordChange = BeforeAndAfter<PillarDraft> & {
   /** The value comes from the pillar's history. */
   isRestored?: boolean;
   /** The value arrived encrypted. Only the planner of an import can tell. */
@@ -130,16 +130,16 @@ export type PillarChange = BeforeAndAfter<PillarDraft> & {
   /** The pillar's earlier values are removed from its history. */
   purgesHistory?: boolean | undefined;
   /** A step that is left to whoever applies the proposal. Until then, `after` has a placeholder for a value. */
-  deferred?: DeferredStep | undefined;
+  deferred?: DeferredSecretStep | undefined;
 };
 
 /** `facts` is the inventory that the minion will have. Imports and applies omit it. */
-export type MinionChange = BeforeAndAfter<MinionRecord> & { facts?: InventoryFacts | undefined };
+export type MinionRecordChange = BeforeAndAfter<MinionRecord> & { facts?: InventoryFacts | undefined };
 
 /** `id` is the pid for a pillar, and for a `history` that is purged while its pillar stays. */
 export type RecordChange = { id: string; master?: string | undefined } & (
-  | ({ kind: 'pillar' } & PillarChange)
-  | ({ kind: 'minion' } & MinionChange)
+  | ({ kind: 'pillar' } & PillarRecordChange)
+  | ({ kind: 'minion' } & MinionRecordChange)
   | ({ kind: 'collection'; isRule: boolean } & BeforeAndAfter<CollectionRecord>)
   | ({ kind: 'inventory' } & BeforeAndAfter<Pick<InventoryRecord, 'master' | 'id' | 'facts'>>)
   | ({ kind: 'master' } & BeforeAndAfter<Omit<MasterRecord, 'tick'>>)
@@ -150,15 +150,18 @@ export type RecordChange = { id: string; master?: string | undefined } & (
     >)
   | ({ kind: 'repository' } & DraftChange<RepositoryRecord>)
   | ({ kind: 'task' } & DraftChange<TaskRecord>)
-  | ({ kind: 'template' } & DraftChange<TemplateRecord>)
-  | ({ kind: 'service' } & DraftChange<ServiceRecord>)
+  | ({ kind: 'template' } & DraftChange<TaskTemplateRecord>)
+  | ({ kind: 'service' } & DraftChange<OutsideServiceRecord>)
   | ({ kind: 'authority' } & BeforeAndAfter<{ step: number }>)
   | ({ kind: 'history' } & BeforeAndAfter<never>)
 );
 
 export type StoredRecord = NonNullable<RecordChange['before']>;
 
-export function filterByKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
+export function filterChangesByKind<K extends RecordChange['kind']>(
+  records: readonly RecordChange[],
+  kind: K,
+) {
   return records.filter((record): record is Extract<RecordChange, { kind: K }> => record.kind === kind);
 }
 
@@ -172,14 +175,14 @@ export type ChangeProblem = {
 };
 
 /** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
-export type ChangeOutcome = Required<EstateWrite> & {
+export type ChangeEvaluation = Required<EstateWrite> & {
   /**
    * The changed records, in the order of their mutations. An import may be too large to hold, so it keeps only the
    * records that the checks of minions need, and no earlier facts or plain values.
    */
   records: readonly RecordChange[];
   /** The pillars among `records`. */
-  pillars: readonly PillarChange[];
+  pillars: readonly PillarRecordChange[];
   /** The resulting rule-based memberships of minions that the change does not write directly. */
   ruled: Required<EstateWrite> & { records: readonly RecordChange[] };
   /** Set if a rule changes: the store's clock before the minions were matched against it. */
@@ -191,7 +194,7 @@ export type ChangeOutcome = Required<EstateWrite> & {
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
-  getCoverage?: ((row: Effects['changes'][number]) => Coverage) | undefined;
+  getCoverage?: ((row: Effects['changes'][number]) => EffectCollectionCoverage) | undefined;
   /** `pillarenv` and `name` are empty unless a warning is about a pillar. */
   warnings: MergeWarning[];
   faults: readonly ChangeProblem[];
@@ -209,7 +212,7 @@ export type ChangeOutcome = Required<EstateWrite> & {
 /** The changes that an open proposal would write. */
 export type ProposalContent = ProposedWrite & {
   /** Missing in proposals from before 0.4.0. */
-  door?: EntryPoint;
+  door?: ChangeEntryPoint;
   /**
    * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
    */
@@ -231,13 +234,13 @@ export type ProposableWrite = {
   commit?: string;
   planned?: string;
   /** Set for an apply that has something to say about secrets. */
-  fileSecrets?: FileSecrets | undefined;
+  fileSecrets?: PlanSecretsSummary | undefined;
   /** For an apply: a sentence for each collection that it renames. */
   renames?: readonly string[] | undefined;
 };
 
 /** The facts about secrets that a plan of files knows, and that its mutations don't show. */
-export type FileSecrets = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
+export type PlanSecretsSummary = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
   /** The people who supplied the secrets that the files take or restore. They count as authors. */
   suppliers: readonly Person[];
   /** The IDs of the first generated values that are restored or moved, and so are not new. */
@@ -245,7 +248,7 @@ export type FileSecrets = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
 };
 
 /** A change that has passed its checks, as the gate sees it. */
-export type WriteAttempt<R> = {
+export type GatedWrite<R> = {
   actor: Actor;
   offer(): ProposableWrite;
   /** Describes the problems for which the change would be refused if it were not an emergency. It never fails. */
@@ -258,7 +261,7 @@ export type WriteAttempt<R> = {
  * Gets a change past the protections in the way that its actor requested.
  * @throws Waiting if the change became a proposal; ColonnadeError `conflict` if it is held; any error from the commit
  */
-export type ApprovalGate = <R>(attempt: WriteAttempt<R>) => Promise<R>;
+export type ApprovalGate = <R>(attempt: GatedWrite<R>) => Promise<R>;
 
 /** Thrown by the gate if nothing holds a non-admin's emergency write, which must then pass the ordinary checks. */
 export class NoEmergency extends Error {}

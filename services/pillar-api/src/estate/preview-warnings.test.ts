@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChangeOutcome, ChangeRequest } from './pipeline-types.ts';
+import type { ChangeEvaluation, ChangeRequest } from './pipeline-types.ts';
 import { previewWithWarnings } from './preview-warnings.ts';
 
 const RULE = { door: 'rule', mutations: [] } as const;
-const OUTCOME = { faults: [], held: [], warnings: [{ detail: 'a doubt' }] } as unknown as ChangeOutcome;
+const OUTCOME = { faults: [], held: [], warnings: [{ detail: 'a doubt' }] } as unknown as ChangeEvaluation;
 
 test('the checks get their time even if matching a large fleet took longer than that', async () => {
   const preview = async ({ onRecords, signal }: ChangeRequest) => {

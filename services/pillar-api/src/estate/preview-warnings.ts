@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Estate } from './estate.ts';
-import { type ChangeOutcome, type ChangeRequest, createNamedActor } from './pipeline-types.ts';
+import { type ChangeEvaluation, type ChangeRequest, createRequestlessActor } from './pipeline-types.ts';
 
 /** Someone may be typing, so the answer should not wait for a comparison of many minions. */
 const PREVIEW_TIMEOUT_MS = 2000;
@@ -35,19 +35,19 @@ export async function previewWithWarnings(
   estate: Pick<Estate, 'preview'>,
   by: string,
   change: PreviewRequest,
-): Promise<{ outcome: ChangeOutcome; warnings: string[] }> {
+): Promise<{ outcome: ChangeEvaluation; warnings: string[] }> {
   const controller = new AbortController();
-  let partialOutcome: ChangeOutcome | undefined;
+  let partialOutcome: ChangeEvaluation | undefined;
   let timer: NodeJS.Timeout | undefined;
   // The time starts here, because matching a rule against a large fleet could use all of it.
-  const onRecords = (outcome: ChangeOutcome) => {
+  const onRecords = (outcome: ChangeEvaluation) => {
     partialOutcome = outcome;
     timer = setTimeout(() => controller.abort(), PREVIEW_TIMEOUT_MS);
   };
   try {
     const outcome = await estate.preview({
       ...change,
-      actor: createNamedActor(by),
+      actor: createRequestlessActor(by),
       signal: controller.signal,
       onRecords,
     });

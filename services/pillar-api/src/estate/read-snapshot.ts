@@ -1,8 +1,8 @@
-import type { Clock, EstateQuery, EstateSnapshot, EstateStore } from '@colonnade/estate-store';
+import type { Clock, EstateSnapshot, EstateSnapshotQuery, EstateStore } from '@colonnade/estate-store';
 
 type Store = Pick<EstateStore, 'snapshot'>;
 
-const EMPTY_QUERY: EstateQuery = {
+const EMPTY_QUERY: EstateSnapshotQuery = {
   since: undefined,
   scopes: [],
   collections: false,
@@ -11,11 +11,14 @@ const EMPTY_QUERY: EstateQuery = {
 };
 
 /** Reads a snapshot of only the records that the query names. */
-export function pickSnapshot(store: Store, query: Partial<EstateQuery>): Promise<EstateSnapshot> {
+export function readPartialSnapshot(
+  store: Store,
+  query: Partial<EstateSnapshotQuery>,
+): Promise<EstateSnapshot> {
   return store.snapshot({ ...EMPTY_QUERY, ...query });
 }
 
 /** Reads the current clock and the keys that have changed since an earlier one. */
-export function readChanges(store: Store, since?: Clock): Promise<EstateSnapshot> {
-  return pickSnapshot(store, { since });
+export function readClockAndChangedKeys(store: Store, since?: Clock): Promise<EstateSnapshot> {
+  return readPartialSnapshot(store, { since });
 }

@@ -37,6 +37,6 @@ export function toSchemaRequirements({ isRequired, document }: SchemaDraft): {
 }
 
 /** Combines `required` and `schema` into one value for comparison and display. */
-export function toSchemaForm(draft: SchemaDraft): Value {
+export function toComparableSchemaValue(draft: SchemaDraft): Value {
   return toOrderedObject(Object.entries(toSchemaRequirements(draft)));
 }

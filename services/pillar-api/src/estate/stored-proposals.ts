@@ -3,14 +3,14 @@ import type { PlannedMove, ProposalState, ProposalView } from '@colonnade/contra
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
 import { iterateRows } from './estate.ts';
-import type { FileSecrets } from './pipeline-types.ts';
+import type { PlanSecretsSummary } from './pipeline-types.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 
 type Approval = { person: Person; digest: string; atMs: number; reason?: string | undefined };
 
 /** The details needed to show a write later, once the proposal's content is gone. */
-export type ProposalTrace = {
+export type ProposalWriteSummary = {
   pids: readonly string[];
   /** The changes to records other than pillars, each as the JSON of a `ChangeRow`. */
   rows: readonly string[];
@@ -32,12 +32,12 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   /** The sources of the moves in `changes`. They are kept apart because earlier releases reject a row with a new field. */
   moves?: readonly PlannedMove[] | undefined;
   /** Missing in proposals from before 0.4.0. */
-  trace?: ProposalTrace;
+  trace?: ProposalWriteSummary;
   /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */
   writtenTick?: number | undefined;
   /** For `apply`: identifies the plan and the state of the repository that it was made against. */
   planned?: string | undefined;
-  fileSecrets?: FileSecrets | undefined;
+  fileSecrets?: PlanSecretsSummary | undefined;
   /** Set if the proposal only holds its `sealed` secrets for a repository's files. */
   isForGit?: boolean | undefined;
   renames?: readonly string[] | undefined;

@@ -2,7 +2,7 @@ import {
   ColonnadeError,
   collectionTarget,
   minionTarget,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type PillarCreate,
   type ResolvedTarget,
   ROOT_TGT_ID,
@@ -93,7 +93,7 @@ async function resolveCollection(estate: Lookup, request: TargetRequest): Promis
   const id = parseTargetId(request, 'collection_id', zCollectionId);
   const collection = await estate.getCollection(id);
   if (collection === undefined)
-    throw createFieldError('collection_id', 'no such collection', missingRecordOptions('collection'));
+    throw createFieldError('collection_id', 'no such collection', missingRecordErrorOptions('collection'));
   return collectionTarget(id, collection.owner);
 }
 
@@ -106,7 +106,7 @@ async function requireTgtId(
   const id = request.tgt_id;
   if (id === undefined) throw createFieldError('tgt_id', `is required for a ${request.tgt_type} pillar`);
   if ((await find(id)) === undefined)
-    throw createFieldError('tgt_id', `no such ${kind}`, missingRecordOptions(kind));
+    throw createFieldError('tgt_id', `no such ${kind}`, missingRecordErrorOptions(kind));
   return id;
 }
 

@@ -1,12 +1,12 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import { estateTotals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** The bus endpoint that reports estate totals for a generation's log. */
-export function createTotalsRoute(
+export function createTotalsBusRoute(
   store: Pick<EstateStore, 'countMinions' | 'countPillarsWithPrefix'>,
-): Route {
-  return createRoute(estateTotals, async () => ({
+): BusRoute {
+  return createBusRoute(estateTotals, async () => ({
     nodes: await store.countMinions(),
     rules: await store.countPillarsWithPrefix('rule/'),
     directives: await store.countPillarsWithPrefix('directive/'),

@@ -28,7 +28,7 @@ export function createOlderApiCheck(bus: Pick<Bus, 'listServices'>): () => Promi
  * @param consequence completes the sentence "1 process of an earlier release …"
  * @throws ColonnadeError `conflict` | `bus_unavailable`
  */
-export async function requireUpgraded(
+export async function requireServicesUpgraded(
   bus: Pick<Bus, 'listServices'>,
   ability: Ability,
   consequence: string,

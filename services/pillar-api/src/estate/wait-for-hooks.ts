@@ -1,4 +1,4 @@
-import { type CallContext, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, withNewDeadline } from '@colonnade/contracts';
 
 /** Longer than the usual request timeout, because hooks call other systems. */
 const HOOKS_BUDGET_S = 60;
@@ -15,7 +15,7 @@ export async function waitForHooks<T>(
 ): Promise<T> {
   const startedMs = performance.now();
   try {
-    return await runHooks(restartCall(HOOKS_BUDGET_S * 1000, call));
+    return await runHooks(withNewDeadline(HOOKS_BUDGET_S * 1000, call));
   } catch (cause) {
     if (Math.ceil((performance.now() - startedMs) / 1000) < HOOKS_BUDGET_S) throw cause;
     const message = `the hooks did not finish within ${HOOKS_BUDGET_S} s and may still be running: ${advice}`;

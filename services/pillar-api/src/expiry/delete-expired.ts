@@ -1,7 +1,7 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import { createNamedActor } from '../estate/pipeline-types.ts';
+import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import type { ExpiredRecord } from './find-expired.ts';
 
 type Deps = { estate: Estate; auditor: Auditor };
@@ -28,7 +28,7 @@ async function deleteRecord(
   { resource, name, path, deletion }: ExpiredRecord,
 ): Promise<void> {
   try {
-    await estate.submit({ door: 'automatic', actor: createNamedActor(SYSTEM_ACTOR), ...deletion });
+    await estate.submit({ door: 'automatic', actor: createRequestlessActor(SYSTEM_ACTOR), ...deletion });
   } catch (error) {
     // A user or another process got there first.
     if (['not_found', 'precondition_failed'].includes(toColonnadeError(error).code)) return;

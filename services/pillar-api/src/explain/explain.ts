@@ -1,4 +1,4 @@
-import { type Bus, isOverMaxPayload } from '@colonnade/bus';
+import { type Bus, isMaxPayloadError } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
@@ -13,7 +13,7 @@ import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
-import { readPastPlacement } from './past-placement.ts';
+import { readPastMemberships } from './past-placement.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
 
@@ -46,7 +46,7 @@ const READ_CONCURRENCY = 20;
  * only targets and names. Secrets are masked, even for the caller who sent them.
  * @throws ColonnadeError from the merger or `resolveChanges`, or `unprocessable` (too large)
  */
-export async function explainNow(
+export async function explainCurrentPillar(
   deps: Deps,
   request: ExplainRequest,
   resolveChanges: ResolveChanges,
@@ -59,17 +59,17 @@ export async function explainNow(
 }
 
 /**
- * Like explainNow, but uses the pillars, memberships and collections from an earlier clock or time, and sends the
+ * Like explainCurrentPillar, but uses the pillars, memberships and collections from an earlier clock or time, and sends the
  * merger those scopes. Tasks have no history.
- * @throws ColonnadeError see explainNow and openPastView
+ * @throws ColonnadeError see explainCurrentPillar and openPastView
  */
-export async function explainPast(
+export async function explainPastPillar(
   deps: Deps & { store: Pick<EstateStore, 'readStates'> },
   currentRequest: ExplainRequest,
   resolveChanges: ResolveChanges,
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<ExplainResponse> {
-  const placement = await readPastPlacement(deps.store, currentRequest, at);
+  const placement = await readPastMemberships(deps.store, currentRequest, at);
   const { request, scopes, gap } = await findScopes(deps, currentRequest, placement.memberships);
   const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
   const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
@@ -216,7 +216,7 @@ function explainTooLarge(
   error: unknown,
   { past, omit_values }: Pick<ExplainRequest, 'past' | 'omit_values'>,
 ): unknown {
-  if (!(error instanceof ColonnadeError) || error.code !== 'too_large' || isOverMaxPayload(error))
+  if (!(error instanceof ColonnadeError) || error.code !== 'too_large' || isMaxPayloadError(error))
     return error;
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;
   const envHint = 'for some of its environments with pillarenv';

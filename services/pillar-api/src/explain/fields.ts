@@ -2,7 +2,7 @@ import { type ExplainedField, isWholeSecret, readOutline, SECRET_MASK } from '@c
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   isSecretStandIn,
-  type LayeredKey,
+  type LayeredPillarKey,
   type MarkerProblem,
   mergeValues,
   type OutlineResolution,
@@ -31,12 +31,12 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 
-type FindKey = (name: string) => LayeredKey | undefined;
+type FindKey = (name: string) => LayeredPillarKey | undefined;
 type ReferenceTarget = NonNullable<ExplainedField['refers_to']>[number];
 type TargetLookup = { find: FindKey; describe: (reference: PillarReference) => ReferenceTarget };
 
 /** Looks up the targets of one minion's references, tracing each target only once. */
-export function createTargetLookup(find: FindKey): TargetLookup {
+export function createReferenceTargetLookup(find: FindKey): TargetLookup {
   const cache = new Map<string, ReferenceTarget>();
   const describe = (reference: PillarReference): ReferenceTarget => {
     const path = formatReference(reference.name, reference.keys);
@@ -50,8 +50,8 @@ export function createTargetLookup(find: FindKey): TargetLookup {
 /**
  * Lists the leaf fields of a key that has an outline, with their origins. A list without markers counts as one field.
  */
-export function describeFields(
-  key: LayeredKey,
+export function explainOutlineFields(
+  key: LayeredPillarKey,
   resolution: OutlineResolution,
   problems: readonly MarkerProblem[],
   targets: TargetLookup,

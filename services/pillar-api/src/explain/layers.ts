@@ -1,7 +1,7 @@
 import { ColonnadeError, type ExplainResponse, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { toCanonicalBytes } from '@colonnade/value';
-import { pickSnapshot } from '../estate/read-snapshot.ts';
+import { readPartialSnapshot } from '../estate/read-snapshot.ts';
 import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
 
 type Origin = ExplainResponse['keys'][number]['winner'];
@@ -11,7 +11,7 @@ type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
  * Adds the value, user and time to every saved layer, as of the explanation's clock. Secrets are masked.
  * @throws ColonnadeError `unprocessable` if the combined values are too large
  */
-export async function describeLayers(
+export async function addLayerDetails(
   store: Store & Pick<EstateStore, 'readReasons'>,
   explanation: ExplainResponse,
   omitValues: boolean,
@@ -56,7 +56,7 @@ export async function describeLayers(
  * snapshot, and the rest are read individually.
  */
 export async function createVersionFinder(store: Store, { scopes, clock, at = clock }: ExplainResponse) {
-  const snapshot = await pickSnapshot(store, { scopes });
+  const snapshot = await readPartialSnapshot(store, { scopes });
   const pillars = new Map([...snapshot.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
     const pillar = pillars.get(pid);

@@ -1,10 +1,10 @@
 import {
   ColonnadeError,
+  createMergeStrategyLookup,
   type ExplainResponse,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   type MergeStrategy,
-  readMergeOptions,
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -36,7 +36,7 @@ export async function explainMergedKeys(
         readContribution(store, origin, changes, explanation.clock),
       ),
     );
-  const strategies = readMergeOptions((await readContributions(options)).map(requireValue));
+  const strategies = createMergeStrategyLookup((await readContributions(options)).map(requireValue));
   const keys: Key[] = [];
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   for (const key of explanation.keys) {

@@ -1,23 +1,23 @@
 import {
   ColonnadeError,
   type ExplainResponse,
-  isStopName,
+  isExportStopPillarName,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   readOutline,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   createOutlineResolver,
   getInventoryGrains,
   hasOutlineLayer,
   isHiddenKey,
-  type LayeredKey,
+  type LayeredPillarKey,
   listGrainPaths,
 } from '@colonnade/merge';
 import { toCanonicalBytes } from '@colonnade/value';
-import { createTargetLookup, describeFields } from './fields.ts';
+import { createReferenceTargetLookup, explainOutlineFields } from './fields.ts';
 import { createVersionFinder } from './layers.ts';
 import type { ResolvedPreviewChange } from './preview-changes.ts';
 
@@ -52,7 +52,7 @@ export async function explainOutlines(
     usesGrains ? await store.getInventory(explanation.master, explanation.minion_id) : undefined,
   );
   const resolveAll = (assumeGenerated: boolean) => {
-    const facts = buildMinionFacts(explanation.master, explanation.minion_id);
+    const facts = buildMinionNameFacts(explanation.master, explanation.minion_id);
     const { resolve, problems } = createOutlineResolver(find, {
       facts,
       grains,
@@ -67,7 +67,7 @@ export async function explainOutlines(
   let resolved = resolveAll(false);
   if (resolved.problems.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
 
-  const targets = createTargetLookup(find);
+  const targets = createReferenceTargetLookup(find);
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   const keys = explanation.keys.flatMap((key): Key[] => {
     const layeredKey = find(key.name);
@@ -78,8 +78,8 @@ export async function explainOutlines(
     remainingBytes -= toCanonicalBytes(resolution.value).length;
     if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the resolved values');
     const problems = resolved.problems.filter(({ name }) => name === key.name);
-    const fields = describeFields(layeredKey, resolution, problems, targets);
-    if (!isStopName(key.name)) return [{ ...key, hidden: isHiddenKey(layeredKey), fields }];
+    const fields = explainOutlineFields(layeredKey, resolution, problems, targets);
+    if (!isExportStopPillarName(key.name)) return [{ ...key, hidden: isHiddenKey(layeredKey), fields }];
     // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
     const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
     return stops.length === 0 ? [] : [{ ...key, hidden: isHiddenKey(layeredKey), fields: stops }];
@@ -92,7 +92,7 @@ async function readLayers(
   store: Store,
   explanation: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
-): Promise<Map<string, LayeredKey>> {
+): Promise<Map<string, LayeredPillarKey>> {
   const findVersion = await createVersionFinder(store, explanation);
   const readRecord = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
     const change = origin.change === undefined ? undefined : changes[origin.change];
@@ -110,7 +110,7 @@ async function readLayers(
       throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
     return version.purged ? { ...version, isSecret: true } : version;
   };
-  const layered = new Map<string, LayeredKey>();
+  const layered = new Map<string, LayeredPillarKey>();
   for (const { name, merge, winner, overrode } of explanation.keys) {
     if (name === MERGE_OPTIONS_PILLAR) continue;
     const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];

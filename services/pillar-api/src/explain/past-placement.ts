@@ -23,7 +23,7 @@ type PastPlacement = {
  * Reads a minion's memberships, their ancestors and its master's environments as of a clock or time. If the history has
  * a gap, the next known state is used.
  */
-export async function readPastPlacement(
+export async function readPastMemberships(
   store: Pick<EstateStore, 'readStates'>,
   query: MinionQuery,
   at: number | string,

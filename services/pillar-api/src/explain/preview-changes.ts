@@ -4,13 +4,13 @@ import {
   checkMergeOptions,
   ENC_MARKER,
   joinOutline,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type PreviewChange,
   readOutline,
   type UnsavedChange,
 } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
-import { assertOutlineAllowed, assertValidOutline, readRecipe } from '@colonnade/merge';
+import { assertOutlineAllowed, assertValidOutline, parseGenerateRecipe } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import {
   createMarker,
@@ -80,7 +80,11 @@ export async function requireCollections(
 ): Promise<void> {
   for (const [index, id] of ids.entries()) {
     if ((await store.getCollection(id)) !== undefined) continue;
-    throw createFieldError(`collections.${index}`, 'no such collection', missingRecordOptions('collection'));
+    throw createFieldError(
+      `collections.${index}`,
+      'no such collection',
+      missingRecordErrorOptions('collection'),
+    );
   }
 }
 
@@ -127,7 +131,7 @@ async function resolveChange(
 /** Strips secret fields, along with any state that the client sent for generated values. */
 function withoutSecrets(outline: Value): Value {
   return mapMarkers(stripGeneratedState(outline), (located) => {
-    if (located.tag === '!generate') readRecipe(located);
+    if (located.tag === '!generate') parseGenerateRecipe(located);
     return located.tag === '!secret' ? createMarker(located.tag, null) : located.marker;
   });
 }

@@ -1,4 +1,4 @@
-import { ColonnadeError, missingRecordOptions, type PastMemberships } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type PastMemberships } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
 
@@ -8,7 +8,7 @@ type Move = { collection_id: string; parent_id: string | null };
  * Computes a minion's memberships and tree as they would be if a collection had a different parent.
  * @throws ColonnadeError `unknown_minion` | `unprocessable`
  */
-export async function computePlacementAfterMove(
+export async function computeMembershipsAfterMove(
   store: Pick<EstateStore, 'getMinion' | 'getBranch' | 'getCollection'>,
   { master, minion_id: minionId }: { master: string; minion_id: string },
   { collection_id: movedId, parent_id: parentId }: Move,
@@ -17,10 +17,14 @@ export async function computePlacementAfterMove(
   if (minion === undefined)
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   if ((await store.getCollection(movedId)) === undefined)
-    throw createFieldError('moved.collection_id', 'no such collection', missingRecordOptions('collection'));
+    throw createFieldError(
+      'moved.collection_id',
+      'no such collection',
+      missingRecordErrorOptions('collection'),
+    );
   const ancestors = parentId === null ? [] : await store.getBranch(parentId);
   if (parentId !== null && ancestors.length === 0)
-    throw createFieldError('moved.parent_id', 'no such collection', missingRecordOptions('collection'));
+    throw createFieldError('moved.parent_id', 'no such collection', missingRecordErrorOptions('collection'));
   if (ancestors.some(({ id }) => id === movedId))
     throw createFieldError('moved.parent_id', 'a collection cannot be moved below itself');
   const records = new Map(ancestors.map((collection) => [collection.id, collection]));
@@ -37,7 +41,7 @@ export async function computePlacementAfterMove(
   };
 }
 
-export async function buildMoveMutations(
+export async function buildCollectionMoveMutations(
   store: Pick<EstateStore, 'getCollection'>,
   move: Move,
 ): Promise<Mutation[]> {

@@ -4,7 +4,7 @@ import {
   ColonnadeError,
   collectionEnv,
   minionEnv,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   parseEnv,
   readOutline,
 } from '@colonnade/contracts';
@@ -65,7 +65,7 @@ export async function findMinionExposure(
   const { store } = deps;
   const masters = await store.readStates('masters', query.master);
   if (masters.length === 0)
-    throw new ColonnadeError('not_found', 'there is no such master', missingRecordOptions('master'));
+    throw new ColonnadeError('not_found', 'there is no such master', missingRecordErrorOptions('master'));
   const histories = await readMinionHistories(store, query);
   const isUnknown = histories.every(({ states }) => states.length === 0);
   if (isUnknown && query.collections.length === 0) {

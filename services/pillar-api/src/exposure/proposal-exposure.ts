@@ -7,11 +7,11 @@ import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { MovedFieldFinder } from './moved-fields.ts';
 import { type ExposureFinding, listPillarSecrets, listSecretFieldIds } from './secrets.ts';
 import {
+  type AuditedReveal,
   findSecretsKnownToUser,
   getCiphertext,
-  listUnsealedIds,
-  type Reveal,
-  type SecretOffers,
+  listUnsealedFieldIds,
+  type ProposedSecretAuthorship,
   traceRemovedFields,
 } from './trace.ts';
 
@@ -20,16 +20,16 @@ export type ProposalStore = Pick<
   'listVersions' | 'listProposals' | 'getProposal' | 'getProposalContent'
 >;
 
-type RevealEntry = AuditEntry & { revealed?: Omit<Reveal, 'atMs'> | undefined };
+type RevealEntry = AuditEntry & { revealed?: Omit<AuditedReveal, 'atMs'> | undefined };
 
 /** The clock of a version that has only been proposed. */
 const UNWRITTEN_TICK = Number.MAX_SAFE_INTEGER;
 
 /** Returns the secrets that were offered to a repository's files, in proposals of any state. */
-export async function readSecretOffers(
+export async function readProposedSecretAuthorship(
   store: ProposalStore,
   names: ReadonlySet<string>,
-): Promise<SecretOffers> {
+): Promise<ProposedSecretAuthorship> {
   const offers = new Map<string, { isOwn: boolean; atMs: number }>();
   for await (const { author, sealed, createdAtMs: atMs } of iterateProposals(store)) {
     const isOwn = author.tokens.some(({ sub }) => names.has(sub));
@@ -42,11 +42,11 @@ export async function readSecretOffers(
  * Returns the new secrets in an open proposal that the user may know.
  * @param revealed restricts the result to one pillar, of which the user has seen these fields, or else everything
  */
-export async function traceProposal(
+export async function findKnownSecretsInProposal(
   store: ProposalStore,
   { id, author }: Proposal,
   names: ReadonlySet<string>,
-  revealed?: { pid: string; fields: Reveal['fields'] },
+  revealed?: { pid: string; fields: AuditedReveal['fields'] },
 ): Promise<ExposureFinding[]> {
   const reveals = revealed ? [{ atMs: 0, clock: UNWRITTEN_TICK, fields: revealed.fields }] : [];
   const updatedBy = author.tokens.find(({ sub }) => names.has(sub))?.sub ?? '';
@@ -72,7 +72,7 @@ export async function findUnsealedInProposal(
   const findings: ExposureFinding[] = [];
   for await (const { before: pillar, after } of readWrites(store, id)) {
     if (pillar === undefined || pillar.op === 'delete') continue;
-    const unsealed = listUnsealedIds(pillar, after);
+    const unsealed = listUnsealedFieldIds(pillar, after);
     for (const secret of listPillarSecrets(pillar)) {
       const isShown =
         secret.ids.length === 0
@@ -104,7 +104,7 @@ async function* readWrites(store: ProposalStore, id: string, onlyPid?: string) {
 }
 
 /** Returns the secrets that these reveals of one pillar showed, whether they are current or still proposed. */
-export async function traceReveals(
+export async function findRevealedSecrets(
   { store, findMoved }: { store: ProposalStore; findMoved: MovedFieldFinder },
   pid: string,
   names: ReadonlySet<string>,
@@ -112,7 +112,7 @@ export async function traceReveals(
 ): Promise<ExposureFinding[]> {
   const versions = await store.listVersions(pid);
   const findings: ExposureFinding[] = [];
-  const reveals: Reveal[] = [];
+  const reveals: AuditedReveal[] = [];
   for (const { at, uri, revealed } of entries) {
     const atMs = Date.parse(at);
     const fields = revealed?.fields;
@@ -127,7 +127,9 @@ export async function traceReveals(
     reveals.push({ atMs, fields });
     const record = isTruncated ? undefined : await store.getProposal(id);
     if (record?.state === 'open')
-      findings.push(...(await traceProposal(store, parseProposal(record), names, { pid, fields })));
+      findings.push(
+        ...(await findKnownSecretsInProposal(store, parseProposal(record), names, { pid, fields })),
+      );
     // Without the proposal, any version that was written during its lifetime may be the revealed one.
     const couldBeFromProposal = ({ tick, updatedAtMs }: PillarVersion) =>
       record ? tick === record.tick : Math.abs(updatedAtMs - atMs) <= LIMITS.proposalMs;

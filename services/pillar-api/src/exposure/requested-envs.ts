@@ -1,6 +1,6 @@
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
-import { type CallContext, ColonnadeError, LIMITS, remainingMs, restartCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, remainingMs, withNewDeadline } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { describeAuditGaps } from './secrets.ts';
@@ -31,7 +31,7 @@ export async function readRequestedEnvs(
     const merges = { resource: 'minions/pillar', namespace: key.master, name: key.id, with_pillarenv: true };
     const search = { ...merges, limit: LIMITS.pageRows, ...(after && { after }) };
     try {
-      const page = await searchAudit(bus, search, restartCall(remainingMs(call) * 0.8, call));
+      const page = await searchAudit(bus, search, withNewDeadline(remainingMs(call) * 0.8, call));
       for (const { status, pillarenv = '' } of page.items) {
         if (status !== 200) continue;
         for (const env of pillarenv.split(',')) result.envs.add(env.trim());

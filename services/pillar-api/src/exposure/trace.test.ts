@@ -4,7 +4,7 @@ import { joinOutline } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { toExposedSecrets } from './secrets.ts';
-import { findSecretsKnownToUser, type Reveal } from './trace.ts';
+import { type AuditedReveal, findSecretsKnownToUser } from './trace.ts';
 
 const ID_A = 'a'.repeat(12);
 const ID_B = 'b'.repeat(12);
@@ -36,7 +36,7 @@ function buildVersions(drafts: readonly Partial<PillarVersion>[]): PillarVersion
   }));
 }
 
-const CASES: Record<string, [Partial<PillarVersion>[], string, Reveal?]> = {
+const CASES: Record<string, [Partial<PillarVersion>[], string, AuditedReveal?]> = {
   'a move keeps a whole secret': [
     [
       { ...buildWholeSecret('1'), ...ADA },

@@ -13,7 +13,7 @@ import {
 /** Follows one pillar's secrets through its versions, without I/O or access to plaintext. */
 
 /** A reveal in the audit log. Older releases recorded only the time. */
-export type Reveal = {
+export type AuditedReveal = {
   atMs: number;
   clock?: number | undefined;
   fields?: readonly string[] | undefined;
@@ -22,7 +22,7 @@ export type Reveal = {
 };
 
 /** The proposed secrets by ID: whether the user proposed each one, and when it was proposed. */
-export type SecretOffers = ReadonlyMap<string, { isOwn: boolean; atMs: number }>;
+export type ProposedSecretAuthorship = ReadonlyMap<string, { isOwn: boolean; atMs: number }>;
 
 /** The reasons a user may know a plaintext. Versions with the same plaintext share one set. */
 type Reasons = Set<ExposureReason>;
@@ -36,8 +36,8 @@ type Reasons = Set<ExposureReason>;
 export function findSecretsKnownToUser(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
-  reveals: readonly Reveal[],
-  offers: SecretOffers = new Map(),
+  reveals: readonly AuditedReveal[],
+  offers: ProposedSecretAuthorship = new Map(),
 ): ExposureFinding[] {
   const pillar = versions.at(-1);
   if (pillar === undefined || pillar.op === 'delete') return [];
@@ -53,8 +53,8 @@ export function findSecretsKnownToUser(
 export function traceRemovedFields(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
-  reveals: readonly Reveal[],
-  offers: SecretOffers = new Map(),
+  reveals: readonly AuditedReveal[],
+  offers: ProposedSecretAuthorship = new Map(),
 ): Map<string, Reasons> {
   const { fields } = traceVersions(versions, names, reveals, offers);
   // The audit log still names a revealed field after its versions are gone.
@@ -69,8 +69,8 @@ export function traceRemovedFields(
 function traceVersions(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
-  reveals: readonly Reveal[],
-  offers: SecretOffers,
+  reveals: readonly AuditedReveal[],
+  offers: ProposedSecretAuthorship,
 ): { fields: Map<string, Reasons>; wholeReasons: Reasons } {
   const byVersion = Map.groupBy(reveals, (reveal) => findRevealedVersion(versions, reveal));
   const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
@@ -105,7 +105,7 @@ function traceVersions(
     }
     // Mark an unsealed secret as exposed, because a restore can make the same plaintext secret again.
     if (before && isWholeSecret(before) && !version.isSecret) wholeReasons.add('was-plain');
-    for (const id of listUnsealedIds(before, version)) fields.get(id)?.add('was-plain');
+    for (const id of listUnsealedFieldIds(before, version)) fields.get(id)?.add('was-plain');
     // There is no way to tell which fields the purged versions had.
     const wasRevealed =
       before?.purged === true && [...reasonsByCiphertext.values()].some((reasons) => reasons.has('revealed'));
@@ -129,7 +129,7 @@ function traceVersions(
 }
 
 /** Returns the IDs of the secret fields that this version replaces with plain values. */
-export function listUnsealedIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
+export function listUnsealedFieldIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
   if (before === undefined || version.purged) return [];
   const outline = readOutline(version.value)?.value ?? valueToOutline(version.value);
   return listPillarSecrets(before).flatMap(({ field, ids }) => {
@@ -144,7 +144,7 @@ export function listUnsealedIds(before: PillarVersion | undefined, version: Pill
  */
 function findRevealedVersion(
   versions: readonly PillarVersion[],
-  { clock, atMs }: Reveal,
+  { clock, atMs }: AuditedReveal,
 ): PillarVersion | undefined {
   const revealed = versions.findLast((version) =>
     clock === undefined ? version.updatedAtMs <= atMs : version.tick <= clock,

@@ -12,7 +12,7 @@ export const USER_SEARCH_STAGES = [
   'records',
 ] as const;
 
-const zUserCursor = z.object({
+const zUserExposureCursor = z.object({
   stage: z.enum(USER_SEARCH_STAGES),
   after: z.string().optional(),
   /** The names of tokens that the user created and that only the audit log remembers. */
@@ -22,19 +22,19 @@ const zUserCursor = z.object({
   /** Whether any record so far has named the user. */
   isKnown: z.boolean(),
 });
-export type UserCursor = z.infer<typeof zUserCursor>;
+export type UserExposureCursor = z.infer<typeof zUserExposureCursor>;
 
-export function formatUserCursor(cursor: UserCursor): string {
+export function formatUserExposureCursor(cursor: UserExposureCursor): string {
   return JSON.stringify(cursor);
 }
 
 /** @throws ColonnadeError `unprocessable` */
-export function parseUserCursor(cursor: string | undefined): UserCursor {
-  const start: UserCursor = { stage: 'tokens', carried: [], hasGrown: false, isKnown: false };
+export function parseUserExposureCursor(cursor: string | undefined): UserExposureCursor {
+  const start: UserExposureCursor = { stage: 'tokens', carried: [], hasGrown: false, isKnown: false };
   // A cursor from 0.3.0 restarts the search. That is allowed, because a secret may appear on several pages.
   if (cursor === undefined || /^(?:audit|pillars):/u.test(cursor)) return start;
   try {
-    return zUserCursor.parse(JSON.parse(cursor));
+    return zUserExposureCursor.parse(JSON.parse(cursor));
   } catch (cause) {
     throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', {
       field: 'cursor',

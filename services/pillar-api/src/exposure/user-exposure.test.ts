@@ -5,7 +5,7 @@ import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { createMovedFieldFinder } from './moved-fields.ts';
-import { traceReveals } from './proposal-exposure.ts';
+import { findRevealedSecrets } from './proposal-exposure.ts';
 import type { ExposureFinding } from './secrets.ts';
 import { findUserExposure } from './user-exposure.ts';
 
@@ -51,6 +51,6 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
 
   const reveal = { at: '2026-01-01T00:00:00Z', uri: '/', revealed: { clock: 1, fields: [toFieldId('e')] } };
   const deps = { store, findMoved: createMovedFieldFinder(store) };
-  const revealed = await traceReveals(deps, 'purged', new Set(['eve']), [reveal as never]);
+  const revealed = await findRevealedSecrets(deps, 'purged', new Set(['eve']), [reveal as never]);
   assert.deepEqual(formatFindings(revealed), ['target:e revealed']);
 });

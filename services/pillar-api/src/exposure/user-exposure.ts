@@ -4,18 +4,28 @@ import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@
 import { searchAudit } from '../audit/search.ts';
 import { findPersonCredentials } from '../auth/person.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
-import { isGenerated } from '../generated-values/slots.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
 import {
+  findKnownSecretsInProposal,
+  findRevealedSecrets,
   findUnsealedInProposal,
   type ProposalStore,
-  readSecretOffers,
-  traceProposal,
-  traceReveals,
+  readProposedSecretAuthorship,
 } from './proposal-exposure.ts';
 import { describeAuditGaps, type ExposureResults, mergeFindings } from './secrets.ts';
-import { findSecretsKnownToUser, type Reveal, type SecretOffers, traceRemovedFields } from './trace.ts';
-import { formatUserCursor, parseUserCursor, USER_SEARCH_STAGES, type UserCursor } from './user-cursor.ts';
+import {
+  type AuditedReveal,
+  findSecretsKnownToUser,
+  type ProposedSecretAuthorship,
+  traceRemovedFields,
+} from './trace.ts';
+import {
+  formatUserExposureCursor,
+  parseUserExposureCursor,
+  USER_SEARCH_STAGES,
+  type UserExposureCursor,
+} from './user-cursor.ts';
 
 type Deps = {
   store: ProposalStore &
@@ -32,9 +42,9 @@ type Search = Deps & {
   tokens: readonly ApiTokenRecord[];
   /** The user's own names, and those on the tokens that they created. */
   names: Set<string>;
-  offers?: SecretOffers;
+  offers?: ProposedSecretAuthorship;
   findMoved: MovedFieldFinder;
-  position: UserCursor;
+  position: UserExposureCursor;
   results: Omit<ExposureResults, 'next'>;
 };
 
@@ -48,7 +58,7 @@ const STEP_SIZE = 100;
 const MAX_CARRIED_BYTES = 400;
 const MAX_LISTED_NAMES = 20;
 
-const STAGE_READERS: Record<UserCursor['stage'], Stage> = {
+const STAGE_READERS: Record<UserExposureCursor['stage'], Stage> = {
   tokens: readCreatedTokens,
   reveals: readReveals,
   unseals: readUnseals,
@@ -68,7 +78,7 @@ export async function findUserExposure(
   cursor: string | undefined,
 ): Promise<ExposureResults> {
   const reservedMs = remainingMs(deps.call) / 2;
-  const position = parseUserCursor(cursor);
+  const position = parseUserExposureCursor(cursor);
   const results: Search['results'] = { findings: [], limits: [] };
   const search = {
     ...deps,
@@ -95,7 +105,7 @@ export async function findUserExposure(
     if (stage === undefined) return buildPage(undefined);
     Object.assign(position, { stage, hasGrown: false });
   } while (remainingMs(deps.call) >= reservedMs && results.findings.length < LIMITS.pageRows);
-  return buildPage(formatUserCursor(position));
+  return buildPage(formatUserExposureCursor(position));
 }
 
 function addAliases({ tokens, names, position }: Search, name: string): void {
@@ -143,7 +153,7 @@ async function readReveals(search: Search): Promise<string | undefined> {
   if (page === undefined) return undefined;
   const reveals = page.items.filter((entry) => entry.status === 200 && names.has(entry.user));
   for (const [pid, entries] of Map.groupBy(reveals, ({ uid }) => uid))
-    results.findings.push(...(await traceReveals(search, pid, names, entries)));
+    results.findings.push(...(await findRevealedSecrets(search, pid, names, entries)));
   if (page.next === undefined)
     results.limits.push(`The audit log goes back to ${page.oldest ?? 'the start of its oldest file'}.`);
   return page.next;
@@ -158,7 +168,7 @@ async function readUnseals(search: Search): Promise<string | undefined> {
   const plaintextProposals =
     page?.items.filter(({ status, notes }) => status === 202 && !notes?.summary) ?? [];
   for (const [pid, entries] of Map.groupBy(plaintextProposals, ({ uid }) => uid)) {
-    const reveals = entries.map(({ at }): Reveal => ({ atMs: Date.parse(at), why: 'was-plain' }));
+    const reveals = entries.map(({ at }): AuditedReveal => ({ atMs: Date.parse(at), why: 'was-plain' }));
     await tracePillar(search, await search.store.listVersions(pid), reveals);
   }
   return page?.next;
@@ -196,17 +206,17 @@ async function readDeleted(search: Search): Promise<string | undefined> {
 
 /** Only the pillars that a repository's files describe can lose a field to another pillar. */
 function couldHaveLostFields(pillar: PillarRecord): boolean {
-  return pillar.tgtType !== 'task' && pillar.tgtType !== 'task_tpl' && !isGenerated(pillar);
+  return pillar.tgtType !== 'task' && pillar.tgtType !== 'task_tpl' && !isMinionGeneratedPillar(pillar);
 }
 
 /** Adds the secrets of one pillar that the user may know, including those that are in another pillar now. */
 async function tracePillar(
   search: Search,
   versions: readonly PillarVersion[],
-  reveals: readonly Reveal[] = [],
+  reveals: readonly AuditedReveal[] = [],
 ) {
   const { store, names, findMoved, results } = search;
-  search.offers ??= await readSecretOffers(store, names);
+  search.offers ??= await readProposedSecretAuthorship(store, names);
   results.findings.push(...findSecretsKnownToUser(versions, names, reveals, search.offers));
   results.findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals, search.offers))));
 }
@@ -217,7 +227,7 @@ async function readProposals({ store, user, names, position, results }: Search):
     results.findings.push(...(await findUnsealedInProposal(store, proposal)));
   const ownProposals = openProposals.filter(({ author }) => author.tokens.some(({ sub }) => names.has(sub)));
   for (const proposal of ownProposals)
-    results.findings.push(...(await traceProposal(store, proposal, names)));
+    results.findings.push(...(await findKnownSecretsInProposal(store, proposal, names)));
   position.isKnown ||= ownProposals.length > 0;
   if (ownProposals.length > 0)
     results.limits.push(

@@ -1,9 +1,9 @@
-import { createTotalsRoute } from '../estate/totals.ts';
-import { createGenerateRoute } from '../generated-values/generate-route.ts';
-import { createIdempotency } from '../http/idempotency.ts';
-import { createListAffectedRoute } from '../minions/list-affected.ts';
-import { createRegisterMinionRoute } from '../minions/register-minion.ts';
-import { createMinionReportRoutes } from '../minions/states/record.ts';
+import { createTotalsBusRoute } from '../estate/totals.ts';
+import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
+import { createIdempotentRequestRunner } from '../http/idempotency.ts';
+import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
+import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
+import { createMinionReportBusRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
 import type { BaseContext } from './base.ts';
 import { addEstateFeature, type EstateFeature } from './estate.ts';
@@ -23,7 +23,7 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
     ...eventsFeature,
     ...addMaintenanceFeature(base, estate),
     ...addHealthFeature(base, estate, eventsFeature),
-    idempotency: createIdempotency(base.store, base.kms),
+    idempotency: createIdempotentRequestRunner(base.store, base.kms),
   });
   return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };
 }
@@ -34,13 +34,13 @@ function listBusRoutes(
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
-  const register = createRegisterMinionRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
-  const generate = createGenerateRoute({ estate, kms, keys, auditor });
+  const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
+  const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
   return [
     register,
     generate,
-    createListAffectedRoute(store),
-    createTotalsRoute(store),
-    ...createMinionReportRoutes(store, bus),
+    createAffectedMinionsBusRoute(store),
+    createTotalsBusRoute(store),
+    ...createMinionReportBusRoutes(store, bus),
   ];
 }

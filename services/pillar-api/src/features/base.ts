@@ -2,23 +2,28 @@ import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, createBusFitnessChecks, type RunningBusService } from '@colonnade/bus';
 import { type EstateStore, findSqliteVersionProblem, openEstateStore } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
-import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
-import { createHealth, createMetrics, type Health, type Logger } from '@colonnade/service-kit';
+import { createKmsPublicKeyCache, isBootstrapRetired } from '@colonnade/identity';
+import {
+  createMetrics,
+  createReadinessTracker,
+  type Logger,
+  type ReadinessTracker,
+} from '@colonnade/service-kit';
 import { startDateGuard } from '@colonnade/service-kit/date-guard';
 import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { registerNeededFiles } from '@colonnade/service-kit/restart';
 import { VERSION } from '@colonnade/service-kit/version';
-import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
+import { checkCaFile, checkKeyPair, monitorFileValidity } from '@colonnade/service-kit/watch-files';
 import { loadOidcVerifier } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
 import { createEstateDateStore } from '../estate/date-store.ts';
-import { watchWrites } from '../health/store-writes.ts';
+import { withWriteHealthTracking } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
 import { declineLeases, identityJobs } from '../jobs.ts';
-import { createKms } from '../kms/kms.ts';
+import { createKmsClient } from '../kms/kms.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { createJobList } from './job-list.ts';
 
@@ -36,7 +41,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const telemetry = createTelemetry(logger, metrics);
   const signInSetup = readSignInSetup(config, telemetry.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
-  const store = stack.use(watchWrites(await openStore(config, logger), metrics));
+  const store = stack.use(withWriteHealthTracking(await openStore(config, logger), metrics));
   const dateGuard = stack.use(await startDateGuard(createEstateDateStore(store), logger));
   stack.use(registerNeededFiles(() => (store.file ? [store.file] : [])));
   const retiredTokenIds = isRetired ? await retireBootstrapTokens(store) : [];
@@ -44,7 +49,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
   stack.use(
-    watchFiles(metrics, [
+    monitorFileValidity(metrics, [
       [config.exchangeCaFile, checkCaFile],
       [config.storeCaFile, checkCaFile],
       [config.storeCertificateKeyFile, checkKeyPair],
@@ -53,8 +58,8 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const { auditor, auditTelemetry } = stack.use(
     openAuditor({ bus, service: SERVICE.name, config, logger, metrics }),
   );
-  const kms = createKms(bus);
-  const health = createHealth();
+  const kms = createKmsClient(bus);
+  const health = createReadinessTracker();
   health.addCheck('store', () => store.ping());
   health.addCheck('nats', () => bus.ping());
   const jobs = createJobList(metrics);
@@ -86,7 +91,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     signInSetup,
     isRetired,
     oidc: loadOidcVerifier(config, signInSetup.signInSettings?.people),
-    keys: createKeySet({ fetchKeys: (call) => kms.jwks(call) }),
+    keys: createKmsPublicKeyCache({ fetchKeys: (call) => kms.jwks(call) }),
     rates: createRateLimiter({ perMinute: config.requestsPerMinute, burst: config.requestsBurst }),
   };
 }
@@ -108,7 +113,7 @@ type FitnessDeps = {
   logger: Logger;
   store: EstateStore;
   bus: Bus;
-  health: Health;
+  health: ReadinessTracker;
 };
 
 function watchFitness({ stack, config, logger, store, bus, health }: FitnessDeps) {

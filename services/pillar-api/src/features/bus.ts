@@ -1,5 +1,5 @@
 import { withIssuerVitals } from '@colonnade/identity';
-import { withReadiness } from '@colonnade/service-kit/vitals';
+import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import { createOwnVitalsReader } from '../health/own-vitals.ts';
 import type { ApiFeature } from './api.ts';
 import { type BaseContext, SERVICE } from './base.ts';
@@ -9,7 +9,7 @@ export async function serveBus(base: BaseContext, api: ApiFeature | undefined): 
   const { stack, config, store, bus, telemetry, health, fitness, signInSetup, busState } = base;
   const readOwnVitals = withIssuerVitals(
     signInSetup.signInSettings,
-    withReadiness(
+    withReadinessVitals(
       health,
       createOwnVitalsReader(config, store, telemetry.countRequests, () => api?.generator.getLastPass()),
     ),

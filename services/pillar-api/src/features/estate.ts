@@ -6,16 +6,16 @@ import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createChangeStreams } from '../estate/live-feed/change-streams.ts';
 import { createOutboxRelay } from '../estate/outbox-relay.ts';
 import { createOlderApiCheck } from '../estate/upgrade-checks.ts';
-import { createValueGenerator } from '../generated-values/generator.ts';
+import { createGeneratedValueScheduler } from '../generated-values/generator.ts';
 import { defineLeases, estateJobs } from '../jobs.ts';
 import { createMinionLifecycle } from '../minions/lifecycle.ts';
 import { createMembershipRepair } from '../minions/membership/repair.ts';
-import { createSyntaxCheck } from '../pipeline/checks/syntax.ts';
+import { createSyntaxCompatibilityCheck } from '../pipeline/checks/syntax.ts';
 import { createEstate } from '../pipeline/submit.ts';
 import { describeWrite } from '../routes/write-outcome.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
-import { createTaskIdentities } from '../tasks/task-identities.ts';
-import { createTaskStates } from '../tasks/task-states.ts';
+import { createTaskIdentityIssuer } from '../tasks/task-identities.ts';
+import { createTaskStatePublisher } from '../tasks/task-states.ts';
 import type { BaseContext } from './base.ts';
 
 export type EstateFeature = ReturnType<typeof addEstateFeature>;
@@ -28,7 +28,7 @@ export function addEstateFeature(base: BaseContext) {
   const relay = createOutboxRelay({ store, bus, telemetry, lease: defineLeases(jobStore, config).relay });
   // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.
   const nowMs = base.dateGuard.earliestNowMs;
-  const taskStates = createTaskStates({ store, bus, nowMs, onError: telemetry.taskStatesFailed });
+  const taskStates = createTaskStatePublisher({ store, bus, nowMs, onError: telemetry.taskStatesFailed });
   const changes = createChangeStreams(store);
   const references = createReferenceCache(store);
   const lifecycle = createMinionLifecycle(store, bus, config.deletionHooks);
@@ -42,7 +42,7 @@ export function addEstateFeature(base: BaseContext) {
     compatibility: config.compatibility,
     createGate: (deps) => createApprovalGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
-    checkSyntax: createSyntaxCheck(bus),
+    checkSyntax: createSyntaxCompatibilityCheck(bus),
     describeWrite: (change, outcome) =>
       describeWrite(
         { store, references, logFailure: (error) => telemetry.jobFailed('countMinions', error) },
@@ -63,8 +63,8 @@ export function addEstateFeature(base: BaseContext) {
     },
   });
   const memberships = createMembershipRepair(estate, telemetry.membershipsRepaired);
-  const generator = createValueGenerator(store, { estate, kms, auditor }, base.dateGuard);
-  const identities = createTaskIdentities({ store, kms, taskStates, telemetry });
+  const generator = createGeneratedValueScheduler(store, { estate, kms, auditor }, base.dateGuard);
+  const identities = createTaskIdentityIssuer({ store, kms, taskStates, telemetry });
   const feature = { estate, schemas, references, lifecycle, changes, generator, identities };
   jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));
   return feature;

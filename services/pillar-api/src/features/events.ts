@@ -1,9 +1,12 @@
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { eventJobs } from '../jobs.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
-import { createEventPacer } from '../service-events/pace.ts';
-import { createStreamCapacity, type StreamCapacity } from '../service-events/stream-capacity.ts';
-import { createSubscriptions } from '../subscriptions/exchange.ts';
+import { createEventLoopPacer } from '../service-events/pace.ts';
+import {
+  createStreamCapacityManager,
+  type StreamCapacityManager,
+} from '../service-events/stream-capacity.ts';
+import { createExchangeGateway } from '../subscriptions/exchange.ts';
 import type { BaseContext } from './base.ts';
 
 export type EventsFeature = ReturnType<typeof addEventsFeature>;
@@ -16,14 +19,14 @@ export function addEventsFeature(base: BaseContext) {
     createSchemaEngine({ maxWaiting: 2048, maxWaitingPerCaller: 512, batchSize: 64 }),
   );
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
-  const streamCapacity: StreamCapacity = createStreamCapacity({
+  const streamCapacity: StreamCapacityManager = createStreamCapacityManager({
     bus,
     readInboxes: (streamEnds) => subscriptions.readInboxReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventPacer() };
-  const subscriptions = stack.use(createSubscriptions(config, { ...base, ...deps }));
+  const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventLoopPacer() };
+  const subscriptions = stack.use(createExchangeGateway(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
   jobs.add(eventJobs({ ...base, streamCapacity, store: jobStore, subscriptions, wakeDelivery }));
   return {

@@ -1,8 +1,8 @@
 import { findStuckProtections } from '../approvals/approvers.ts';
-import { createEmergencyCheck } from '../approvals/emergencies.ts';
+import { createUnacknowledgedEmergencyCheck } from '../approvals/emergencies.ts';
 import { createHealthExaminer } from '../health/examine.ts';
 import { healthJobs } from '../jobs.ts';
-import { createStateEvidence } from '../minions/states/evidence.ts';
+import { createStateReliabilityMonitor } from '../minions/states/evidence.ts';
 import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
@@ -14,14 +14,14 @@ export function addHealthFeature(
   { subscriptions }: EventsFeature,
 ) {
   const { config, store, bus, telemetry, jobs, signInSetup, busState } = base;
-  const evidence = createStateEvidence({
+  const evidence = createStateReliabilityMonitor({
     store,
     bus,
     isRefused: () => busState.served?.isRefused() ?? false,
   });
   const examine = createHealthExaminer({
     evidence,
-    findEmergencies: createEmergencyCheck(store),
+    findEmergencies: createUnacknowledgedEmergencyCheck(store),
     findStuckProtections: () =>
       findStuckProtections(store, {
         signInSettings: signInSetup.signInSettings,

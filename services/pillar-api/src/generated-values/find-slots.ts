@@ -1,15 +1,21 @@
 import { ColonnadeError, LIMITS, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import { AUTO_ENV, mergeScopes, resolveScopes, selectNeededKeys, toLayeredKeys } from '@colonnade/merge';
+import {
+  AUTO_ENV,
+  dropUnreferencedHiddenKeys,
+  mergeScopes,
+  resolveScopes,
+  toLayeredPillarKeys,
+} from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
 import { iterateRows } from '../estate/estate.ts';
-import { pickSnapshot } from '../estate/read-snapshot.ts';
+import { readPartialSnapshot } from '../estate/read-snapshot.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import {
   buildMinionSlot,
   buildSharedSlot,
   type GeneratedSlot,
-  isGenerated,
+  isMinionGeneratedPillar,
   listRecipeSources,
 } from './slots.ts';
 
@@ -48,7 +54,7 @@ export async function* findMinionSlots(
 ): AsyncGenerator<GeneratedSlot[]> {
   const find = await createSlotFinder(store);
   for (let offset = 0; offset < minions.length; offset += LIMITS.batchPillars) {
-    const snapshot = await pickSnapshot(store, {
+    const snapshot = await readPartialSnapshot(store, {
       minions: minions.slice(offset, offset + LIMITS.batchPillars),
     });
     const registered = [...snapshot.minions.values()].filter((minion) => minion !== undefined);
@@ -61,7 +67,7 @@ export async function findOrphanedValues(
   store: Store,
   pillars: readonly PillarRecord[],
 ): Promise<PillarRecord[]> {
-  const generated = pillars.filter(isGenerated);
+  const generated = pillars.filter(isMinionGeneratedPillar);
   const env = parseEnv(generated[0]?.pillarenv ?? '');
   if (env.kind !== 'minion') return [];
   const names = generated.map(({ name }) => name);
@@ -72,12 +78,12 @@ export async function findOrphanedValues(
   return generated.filter(({ name }) => !used.has(name));
 }
 
-export async function readOwnPillars(
+export async function readMinionScopePillars(
   store: Pick<Store, 'snapshot'>,
   { master, id }: MinionKey,
 ): Promise<readonly PillarRecord[]> {
   const scope = minionEnv(id, master);
-  return (await pickSnapshot(store, { scopes: [scope] })).scopes.get(scope) ?? [];
+  return (await readPartialSnapshot(store, { scopes: [scope] })).scopes.get(scope) ?? [];
 }
 
 /**
@@ -110,7 +116,7 @@ async function createSlotFinder(store: Store) {
     const unread = [...new Set(entries.flatMap(({ views }) => views.flat()))].filter(
       (scope) => !scopes.has(scope),
     );
-    const snapshot = await pickSnapshot(store, { scopes: unread });
+    const snapshot = await readPartialSnapshot(store, { scopes: unread });
     for (const scope of unread) scopes.set(scope, indexScope(snapshot.scopes.get(scope) ?? []));
     return entries.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
@@ -151,7 +157,7 @@ function indexScope(pillars: readonly PillarRecord[]) {
 /** Returns the names that a merge of these scopes refers to, or none if the merge fails. */
 function listNeededNames(scopes: readonly string[], getPillars: (scope: string) => readonly PillarRecord[]) {
   try {
-    return selectNeededKeys(toLayeredKeys(mergeScopes(scopes, getPillars)))
+    return dropUnreferencedHiddenKeys(toLayeredPillarKeys(mergeScopes(scopes, getPillars)))
       .flatMap(({ layers }) => layers)
       .flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])]);
   } catch (error) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildGenerateMarker } from '@colonnade/value/outline';
-import { createFutureSchedule } from './future-values.ts';
+import { createFutureDatedValueSchedule } from './future-values.ts';
 import type { GeneratedSlot } from './slots.ts';
 
 const DAY_MS = 86_400_000;
@@ -13,7 +13,7 @@ const buildSlot = (day: number, recipe: object): GeneratedSlot =>
 
 test('a password from the future is due within one period, on the same day after a restart', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
-  const start = () => createFutureSchedule({ isSetBack: () => false });
+  const start = () => createFutureDatedValueSchedule({ isSetBack: () => false });
   const slot = buildSlot(400, { type: 'password', every: '90d' });
   const dueMs = start();
   assert.equal(dueMs(slot), 40 * DAY_MS);
@@ -27,6 +27,6 @@ test('a password from the future is due within one period, on the same day after
 test('a certificate from the future is due at once, unless the date was set back', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const slot = buildSlot(400, { type: 'certificate' });
-  assert.equal(createFutureSchedule({ isSetBack: () => false })(slot), 0);
-  assert.equal(createFutureSchedule({ isSetBack: () => true })(slot), Infinity);
+  assert.equal(createFutureDatedValueSchedule({ isSetBack: () => false })(slot), 0);
+  assert.equal(createFutureDatedValueSchedule({ isSetBack: () => true })(slot), Infinity);
 });

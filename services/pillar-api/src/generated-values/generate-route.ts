@@ -1,22 +1,22 @@
 import type { Auditor } from '@colonnade/audit';
-import { createRoute, type Route } from '@colonnade/bus';
-import { estateGenerate, LIMITS, masterSubject } from '@colonnade/contracts';
-import type { KeySet } from '@colonnade/identity';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
+import { estateGenerateMinionValues, LIMITS, masterTokenSubject } from '@colonnade/contracts';
+import type { KmsPublicKeyCache } from '@colonnade/identity';
 import type { Estate } from '../estate/estate.ts';
-import { createMasterCheck } from '../minions/register-minion.ts';
+import { createMasterAuthenticator } from '../minions/register-minion.ts';
 import { findMinionSlots } from './find-slots.ts';
-import { type GenerateDeps, generateAudited, isRaceError } from './generate-values.ts';
+import { type GenerateDeps, generateValuesWithAudit, isRaceError } from './generate-values.ts';
 
 const NO_SLOT =
   'it is generated only for a registered minion, from a recipe in its own collections or environments';
 
 /** The bus endpoint that a merger calls to generate a minion's missing values. It never replaces a value. */
-export function createGenerateRoute(
-  deps: GenerateDeps & { estate: Estate; keys: KeySet; auditor: Auditor },
-): Route {
+export function createGenerateValuesBusRoute(
+  deps: GenerateDeps & { estate: Estate; keys: KmsPublicKeyCache; auditor: Auditor },
+): BusRoute {
   const { store } = deps.estate;
-  const checkMaster = createMasterCheck(store, deps.keys);
-  return createRoute(estateGenerate, async ({ token, master, minion_id: id, names }, call) => {
+  const checkMaster = createMasterAuthenticator(store, deps.keys);
+  return createBusRoute(estateGenerateMinionValues, async ({ token, master, minion_id: id, names }, call) => {
     await checkMaster(token, master);
     const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], names))).flat();
     const refused = names
@@ -25,7 +25,12 @@ export function createGenerateRoute(
     const missing = slots.filter(({ stored }) => stored === undefined);
     while (missing.length > 0) {
       const batch = missing.splice(0, LIMITS.batchPillars);
-      for (const [{ address }, error] of await generateAudited(deps, batch, call, masterSubject(master))) {
+      for (const [{ address }, error] of await generateValuesWithAudit(
+        deps,
+        batch,
+        call,
+        masterTokenSubject(master),
+      )) {
         if (error.retryable) throw error;
         if (!isRaceError(error)) refused.push({ name: address.name, reason: error.message });
       }

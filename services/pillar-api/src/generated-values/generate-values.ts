@@ -20,9 +20,9 @@ import {
   mapMarkers,
 } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
-import { createNamedActor, GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
+import { createRequestlessActor, GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
-import type { Kms, PillarFieldsChange } from '../kms/kms.ts';
+import type { KmsClient, PillarFieldsChange } from '../kms/kms.ts';
 import {
   fillGeneratedValues,
   resolveRecipeForScope,
@@ -31,12 +31,15 @@ import {
 } from '../secrets/outlines/generated-state.ts';
 import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
 import { findCertificateRefusals } from './protected-names.ts';
-import { type GeneratedSlot, isGeneratedBefore } from './slots.ts';
+import { type GeneratedSlot, predatesRecipeRotation } from './slots.ts';
 
-export type GenerateDeps = { estate: Pick<Estate, 'submit' | 'store'>; kms: Pick<Kms, 'tryChangeFields'> };
+export type GenerateDeps = {
+  estate: Pick<Estate, 'submit' | 'store'>;
+  kms: Pick<KmsClient, 'tryChangeFields'>;
+};
 
 /** The slots that got no new value, and why. */
-export type SlotFailures = Map<GeneratedSlot, ColonnadeError>;
+export type FailuresBySlot = Map<GeneratedSlot, ColonnadeError>;
 
 /** These codes mean that another writer got there first, or that the pillar or its minion is gone. */
 const RACE_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -69,8 +72,8 @@ async function generateValues(
   deps: GenerateDeps,
   slots: readonly GeneratedSlot[],
   call: CallContext,
-): Promise<SlotFailures> {
-  const failures: SlotFailures = await findCertificateRefusals(deps.estate.store, slots);
+): Promise<FailuresBySlot> {
+  const failures: FailuresBySlot = await findCertificateRefusals(deps.estate.store, slots);
   const allowed = slots.filter((slot) => !failures.has(slot));
   const fail = (failed: readonly GeneratedSlot[], error: unknown): [] => {
     if (!(error instanceof ColonnadeError)) throw error;
@@ -103,7 +106,7 @@ async function generateValues(
       const preloaded = batch.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
       await deps.estate.submit({
         door: 'automatic',
-        actor: createNamedActor(GENERATOR_AUTHOR),
+        actor: createRequestlessActor(GENERATOR_AUTHOR),
         mutations,
         known: preloaded,
       });
@@ -140,12 +143,12 @@ export async function draftGeneratedValue(
  * Generates the values and writes its own audit records.
  * @param user the user to name in those records
  */
-export async function generateAudited(
+export async function generateValuesWithAudit(
   deps: GenerateDeps & { auditor: Auditor },
   slots: readonly GeneratedSlot[],
   call: CallContext,
   user = GENERATOR_AUTHOR,
-): Promise<SlotFailures> {
+): Promise<FailuresBySlot> {
   const span = deps.auditor.begin({
     verb: 'generate',
     requestURI: '/pillars',
@@ -171,7 +174,10 @@ function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolea
   const isPerMinion = source.recipe.per === 'minion';
   const markers = slots.map((slot) =>
     isPerMinion
-      ? retireGeneratedValue(buildMinionMarker(slot), dropsPrevious || isGeneratedBefore(slot, 'dropped_at'))
+      ? retireGeneratedValue(
+          buildMinionMarker(slot),
+          dropsPrevious || predatesRecipeRotation(slot, 'dropped_at'),
+        )
       : retireGeneratedValue(slot.source.marker, dropsPrevious),
   );
   const { value: before, hidden } = readOutline(source.pillar.value) as Outline;

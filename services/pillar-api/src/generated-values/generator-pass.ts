@@ -1,9 +1,14 @@
 import type { Auditor } from '@colonnade/audit';
-import { type Authority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
-import type { JobRound } from '@colonnade/service-kit/jobs';
-import type { Kms } from '../kms/kms.ts';
-import type { FutureSchedule } from './future-values.ts';
-import { type GenerateDeps, generateAudited, isRaceError, type SlotFailures } from './generate-values.ts';
+import { type CertificateAuthority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
+import type { JobRoundContext } from '@colonnade/service-kit/jobs';
+import type { KmsClient } from '../kms/kms.ts';
+import type { FutureDatedValueSchedule } from './future-values.ts';
+import {
+  type FailuresBySlot,
+  type GenerateDeps,
+  generateValuesWithAudit,
+  isRaceError,
+} from './generate-values.ts';
 import {
   computeDueAtMs,
   describeRecipeSource,
@@ -12,7 +17,7 @@ import {
   getMarkerTimeMs,
 } from './slots.ts';
 
-export type GeneratorPassDeps = GenerateDeps & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
+export type GeneratorPassDeps = GenerateDeps & { kms: Pick<KmsClient, 'listAuthorities'>; auditor: Auditor };
 
 /** The values of one recipe that are due but could not be generated. */
 export type OverdueValues = {
@@ -23,7 +28,7 @@ export type OverdueValues = {
   isUrgent: boolean;
 };
 
-export type GeneratorPass = {
+export type GeneratorPassResult = {
   hasRecipes: boolean;
   /** When the earliest of the remaining values is due, in epoch milliseconds. */
   nextMs: number;
@@ -32,7 +37,7 @@ export type GeneratorPass = {
   /** Whether something failed or was changed concurrently. */
   isUnfinished: boolean;
   /** Empty unless the estate has certificates. */
-  authorities: readonly Authority[];
+  authorities: readonly CertificateAuthority[];
   generatingMs: number;
 };
 
@@ -48,10 +53,10 @@ const LIST_BUDGET_MS = 5000;
 export async function runGeneratorPass(
   groups: AsyncIterable<GeneratedSlot[]>,
   deps: GeneratorPassDeps,
-  round: JobRound,
-  getFutureDueMs: FutureSchedule,
-): Promise<GeneratorPass> {
-  const pass: GeneratorPass = {
+  round: JobRoundContext,
+  getFutureDueMs: FutureDatedValueSchedule,
+): Promise<GeneratorPassResult> {
+  const pass: GeneratorPassResult = {
     hasRecipes: false,
     nextMs: Infinity,
     overdue: new Map(),
@@ -66,20 +71,20 @@ export async function runGeneratorPass(
     outage = error;
     pass.isUnfinished = true;
   };
-  let listing: Promise<Authority[] | undefined> | undefined;
+  let listing: Promise<CertificateAuthority[] | undefined> | undefined;
   const fetchBundle = async ({ source: { recipe } }: GeneratedSlot) => {
     if (recipe.type !== 'certificate') return undefined;
     listing ??= deps.kms.listAuthorities(startCall(LIST_BUDGET_MS)).catch(recordOutage);
     pass.authorities = (await listing) ?? [];
     return pass.authorities.find(({ name }) => name === recipe.ca)?.bundle;
   };
-  const generateBatch = async (slots: readonly GeneratedSlot[]): Promise<SlotFailures> => {
+  const generateBatch = async (slots: readonly GeneratedSlot[]): Promise<FailuresBySlot> => {
     round.signal.throwIfAborted();
     round.checkLease();
     const startedMs = performance.now();
     const failures = outage
       ? undefined
-      : await generateAudited(deps, slots, startCall(BATCH_BUDGET_MS)).catch(recordOutage);
+      : await generateValuesWithAudit(deps, slots, startCall(BATCH_BUDGET_MS)).catch(recordOutage);
     pass.generatingMs += performance.now() - startedMs;
     return failures ?? new Map(slots.map((slot) => [slot, outage as ColonnadeError]));
   };
@@ -100,7 +105,7 @@ export async function runGeneratorPass(
   return pass;
 }
 
-function recordFailure(pass: GeneratorPass, slot: GeneratedSlot, error: ColonnadeError): void {
+function recordFailure(pass: GeneratorPassResult, slot: GeneratedSlot, error: ColonnadeError): void {
   pass.isUnfinished = true;
   if (isRaceError(error)) return;
   const about = describeRecipeSource(slot.source);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
-import type { JobRound } from '@colonnade/service-kit/jobs';
+import type { JobRoundContext } from '@colonnade/service-kit/jobs';
 import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import {
   buildPasswordRecipe,
@@ -11,7 +11,7 @@ import {
   putMasterEnvs,
   putMinion,
 } from '../../test/narrow-estate.ts';
-import { createValueGenerator } from './generator.ts';
+import { createGeneratedValueScheduler } from './generator.ts';
 import type { GeneratorPassDeps } from './generator-pass.ts';
 
 test('after a write to a collection or minion, the generator looks only at the minions that have it', async (t) => {
@@ -26,13 +26,15 @@ test('after a write to a collection or minion, the generator looks only at the m
     createPillar('idle', 'word', buildPasswordRecipe()),
   ]);
   const snapshot = t.mock.method(estate.store, 'snapshot');
-  const generator = createValueGenerator(estate.store, {} as GeneratorPassDeps, { isSetBack: () => false });
+  const generator = createGeneratedValueScheduler(estate.store, {} as GeneratorPassDeps, {
+    isSetBack: () => false,
+  });
   const listScannedAfter = async (...mutations: Mutation[]) => {
     if (mutations.length > 0) await estate.write(mutations);
     generator.onMutations(mutations);
     snapshot.mock.resetCalls();
     t.mock.timers.tick(60_000);
-    while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRound);
+    while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRoundContext);
     const scopes = snapshot.mock.calls.flatMap((call) => call.arguments[0].scopes);
     return scopes.flatMap((scope) => /^minion_id:(.)/u.exec(scope)?.[1] ?? []).join();
   };

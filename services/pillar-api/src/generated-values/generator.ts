@@ -1,25 +1,25 @@
 import { clipText, parseEnv, readOutline, type Vitals } from '@colonnade/contracts';
 import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
 import { computeBackoffMs } from '@colonnade/service-kit/backoff';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import type { JobRound } from '@colonnade/service-kit/jobs';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
+import type { JobRoundContext } from '@colonnade/service-kit/jobs';
 import { getRecipe, listMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { formatMinionKey, includeDescendants, type MinionKey } from '../minions/reach.ts';
 import { findAllSlots, findMinionSlots } from './find-slots.ts';
-import { createFutureSchedule, HARMLESS_LEAD_MS } from './future-values.ts';
-import { type GeneratorPass, type GeneratorPassDeps, runGeneratorPass } from './generator-pass.ts';
-import { computeScheduledMs } from './slots.ts';
+import { createFutureDatedValueSchedule, TOLERATED_CLOCK_SKEW_MS } from './future-values.ts';
+import { type GeneratorPassDeps, type GeneratorPassResult, runGeneratorPass } from './generator-pass.ts';
+import { computeNextRotationMs } from './slots.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
-export type ValueGenerator = {
+export type GeneratedValueScheduler = {
   /** Call this after each write to the estate. */
   onMutations(mutations: readonly Mutation[]): void;
   /** Requests a pass over the whole estate. */
   requestFullPass(): void;
   isDue(): Promise<boolean>;
   /** Runs one round of the job while the lease is held. */
-  run(round: JobRound): Promise<void>;
+  run(round: JobRoundContext): Promise<void>;
   /** Returns the results of this process's last pass over the whole estate. */
   getLastPass(): Vitals['generated'];
 };
@@ -39,12 +39,12 @@ const EXAMPLE_CHARS = 600;
 /** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
 const readOrigin = (): number => Date.now() - performance.now();
 
-export function createValueGenerator(
+export function createGeneratedValueScheduler(
   store: Estate['store'],
   deps: GeneratorPassDeps,
-  dateWatch: Pick<DateWatch, 'isSetBack'>,
-): ValueGenerator {
-  const getFutureDueMs = createFutureSchedule(dateWatch);
+  dateWatch: Pick<ExtendedDateGuard, 'isSetBack'>,
+): GeneratedValueScheduler {
+  const getFutureDueMs = createFutureDatedValueSchedule(dateWatch);
   /** Minions whose memberships have changed, as `master/id`. */
   const minions = new Set<string>();
   /** Pillars whose minions may need other values now. */
@@ -58,7 +58,7 @@ export function createValueGenerator(
   let originMs = readOrigin();
   let failedPasses = 0;
   let requestCount = 0;
-  let lastPass: GeneratorPass | undefined;
+  let lastPass: GeneratorPassResult | undefined;
   let lastAtMs: number | undefined;
   const scheduleAt = (atMs: number): void => {
     requestCount += 1;
@@ -68,7 +68,9 @@ export function createValueGenerator(
     originMs = Math.max(originMs, readOrigin());
     if (performance.now() < restUntilMs) return false;
     return (
-      Date.now() >= nextMs || performance.now() >= nextPassAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS
+      Date.now() >= nextMs ||
+      performance.now() >= nextPassAtMs ||
+      originMs - readOrigin() > TOLERATED_CLOCK_SKEW_MS
     );
   };
   const resetSchedule = (): void => {
@@ -98,7 +100,7 @@ export function createValueGenerator(
     for (const { marker } of recipes) {
       const { per, every, type } = getRecipe(marker);
       if (per === undefined && mutation.kind !== 'pillar.restore')
-        scheduleAt(computeScheduledMs(marker, every as string));
+        scheduleAt(computeNextRotationMs(marker, every as string));
       // The health check learns of CAs from a full pass.
       else if (type === 'certificate') scheduleAt(0);
       else scheduleForMutation(mutation);
@@ -110,7 +112,7 @@ export function createValueGenerator(
     if (canExtendRecipe && lastPass?.hasRecipes) scheduleForMutation(mutation);
   };
 
-  const runFullPass = async (round: JobRound): Promise<void> => {
+  const runFullPass = async (round: JobRoundContext): Promise<void> => {
     resetSchedule();
     const startedMs = performance.now();
     lastPass = await runGeneratorPass(findAllSlots(store), deps, round, getFutureDueMs);
@@ -123,7 +125,7 @@ export function createValueGenerator(
     if (lastPass.isUnfinished)
       nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + computeBackoffMs(failedPasses, RETRY));
   };
-  const runMinionPass = async (round: JobRound): Promise<void> => {
+  const runMinionPass = async (round: JobRoundContext): Promise<void> => {
     const changed = new Set(minions);
     const writtenPids = [...pids];
     minions.clear();
@@ -172,7 +174,7 @@ export function createValueGenerator(
   };
 }
 
-function summarize(pass: GeneratorPass | undefined, ageMs: number): Vitals['generated'] {
+function summarize(pass: GeneratorPassResult | undefined, ageMs: number): Vitals['generated'] {
   const overdue = [...(pass?.overdue ?? [])].sort(([, a], [, b]) => Number(b.isUrgent) - Number(a.isUrgent));
   return {
     age_ms: Math.round(ageMs),

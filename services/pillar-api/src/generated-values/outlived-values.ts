@@ -11,13 +11,13 @@ import {
   mapMarkers,
   stripGeneratedState,
 } from '@colonnade/value/outline';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { planOutline } from '../secrets/outlines/plan.ts';
+import { planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
 import { getMarkerTimeMs } from './slots.ts';
 
-export type OutlivedStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
+export type DeletedMinionHistoryStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
 type Pillar = Pick<PillarDraft, 'name' | 'pillarenv' | 'value'> & { pid?: string | undefined };
 
 const VERSIONS_PER_PAGE = 50;
@@ -27,8 +27,8 @@ const VERSIONS_PER_PAGE = 50;
  * A value doesn't count if the pillar has held it since, which happens when another minion is renamed to that name.
  * @param inUse stored pillars, whose values don't count either
  */
-export async function findOutlivedValues(
-  store: OutlivedStore,
+export async function findValuesOutlivingMinion(
+  store: DeletedMinionHistoryStore,
   pillar: Pillar,
   inUse: readonly PillarDraft[] = [],
 ): Promise<FoundMarker[]> {
@@ -64,7 +64,7 @@ function excludeValuesInUse(
   return generated.filter(({ marker }) => !listSealedFields(marker).every(({ id }) => usedIds.has(id)));
 }
 
-/** Returns the outline with only the recipes of these values, so that `planOutline` generates them again. */
+/** Returns the outline with only the recipes of these values, so that `planOutlineSecrets` generates them again. */
 export function clearGeneratedValues(outline: Value, generated: readonly FoundMarker[]): Value {
   const paths = new Set(generated.map(({ path }) => JSON.stringify(path)));
   return mapMarkers(outline, ({ path, marker }) =>
@@ -72,19 +72,19 @@ export function clearGeneratedValues(outline: Value, generated: readonly FoundMa
   );
 }
 
-export function describeOutlivedValue(name: string, { path }: FoundMarker): string {
+export function describeValueOutlivingMinion(name: string, { path }: FoundMarker): string {
   return `${describeFieldPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
 }
 
 /** Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived values. */
-export async function planRenewal(store: OutlivedStore, pillar: PillarDraft) {
-  const outlived = await findOutlivedValues(store, pillar);
-  const warnings = outlived.map((marker) => describeOutlivedValue(pillar.name, marker));
+export async function planRegenerationOnRestore(store: DeletedMinionHistoryStore, pillar: PillarDraft) {
+  const outlived = await findValuesOutlivingMinion(store, pillar);
+  const warnings = outlived.map((marker) => describeValueOutlivingMinion(pillar.name, marker));
   const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
   if (stored === undefined) return { draft: pillar, warnings };
-  const plan = planOutline(stored.value, clearGeneratedValues(stored.value, outlived));
+  const plan = planOutlineSecrets(stored.value, clearGeneratedValues(stored.value, outlived));
   const draft = { ...pillar, value: joinOutline(pillar.value, { ...stored, value: plan.outline }) };
-  const generate = async (kms: Pick<Kms, 'changeFields'>, call: CallContext): Promise<PillarDraft> => {
+  const generate = async (kms: Pick<KmsClient, 'changeFields'>, call: CallContext): Promise<PillarDraft> => {
     const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
     return { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) };
   };

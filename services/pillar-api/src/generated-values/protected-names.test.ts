@@ -4,7 +4,7 @@ import { joinOutline, minionTarget } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
-import { findTakenNames } from './protected-names.ts';
+import { findCertificateNameConflicts } from './protected-names.ts';
 import { listCertificateRecipes } from './slots.ts';
 
 function buildCertificate(minionId: string, names: readonly string[]): PillarRecord {
@@ -19,14 +19,14 @@ async function isTaken(reserved: string, requested: string): Promise<boolean> {
     listMasters: async () => [],
     listMinions: async () => ({ rows: [{ master: 'm', id: 'db', collections: ['prod'] }] }),
     listOutlines: async () => ({ rows: [buildCertificate('db', [reserved])] }),
-  } as unknown as Parameters<typeof findTakenNames>[0];
+  } as unknown as Parameters<typeof findCertificateNameConflicts>[0];
   const fleet = {
     protections: [{ id: 'prod', collection: 'prod', createdTick: 1 } as ProtectionRecord],
     collections: indexCollections([{ id: 'prod', name: 'prod', owner: 'ann' } as CollectionRecord]),
   };
   const [source = assert.fail('no recipe')] = listCertificateRecipes(buildCertificate('lab', [requested]));
   const minion = { master: 'm', id: 'lab', collections: [] };
-  return (await findTakenNames(store, fleet, [{ minion, source }])).size > 0;
+  return (await findCertificateNameConflicts(store, fleet, [{ minion, source }])).size > 0;
 }
 
 test('a protection reserves every spelling of a name', async () => {

@@ -18,7 +18,7 @@ type Store = Pick<
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 /** A certificate that a minion is about to get. */
-export type CertificateClaim = { minion: Minion; source: RecipeSource };
+export type PendingMinionCertificate = { minion: Minion; source: RecipeSource };
 
 /** The parts of the estate that decide who has which name. `changed` replaces stored minions, by `master/id`. */
 type Fleet = {
@@ -31,7 +31,7 @@ type Fleet = {
  * Finds the claims to a name that the same CA certifies for a protected minion. If both minions are protected, the
  * older protection keeps the name, so that a new protection can't bypass an existing one.
  */
-export async function findTakenNames<C extends CertificateClaim>(
+export async function findCertificateNameConflicts<C extends PendingMinionCertificate>(
   store: Store,
   fleet: Fleet,
   claims: readonly C[],
@@ -69,13 +69,13 @@ export async function findCertificateRefusals(
   const certificates = slots.filter(({ source }) => source.recipe.type === 'certificate');
   const protections = certificates.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return new Map();
-  const claims: (CertificateClaim & { slot: GeneratedSlot })[] = [];
+  const claims: (PendingMinionCertificate & { slot: GeneratedSlot })[] = [];
   for (const slot of certificates) {
     const env = parseEnv(slot.address.pillarenv);
     const minion = env.kind === 'minion' ? await store.getMinion(env.master, env.minionId) : undefined;
     if (minion !== undefined) claims.push({ minion, source: slot.source, slot });
   }
-  const taken = await findTakenNames(
+  const taken = await findCertificateNameConflicts(
     store,
     { protections, collections: indexCollections(await store.listCollections()) },
     claims,
@@ -112,7 +112,7 @@ function isDerivedFromMinionId(name: string): boolean {
 
 /** Returns a certificate's names as `CA/name`, in canonical form. A recipe with invalid names has none. */
 function listCertificateNames(
-  { minion, source: { recipe } }: CertificateClaim,
+  { minion, source: { recipe } }: PendingMinionCertificate,
   shouldKeep = (_name: string) => true,
 ): string[] {
   if (recipe.type !== 'certificate') return [];

@@ -1,15 +1,20 @@
-import { type Authority, type CallContext, ColonnadeError, restartCall } from '@colonnade/contracts';
+import {
+  type CallContext,
+  type CertificateAuthority,
+  ColonnadeError,
+  withNewDeadline,
+} from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { findAllSlots } from './find-slots.ts';
-import type { ValueGenerator } from './generator.ts';
-import { describeSlot, type GeneratedSlot, hasOutdatedBundle, listRecipeSources } from './slots.ts';
+import type { GeneratedValueScheduler } from './generator.ts';
+import { describeSlot, type GeneratedSlot, hasOutdatedCaBundle, listRecipeSources } from './slots.ts';
 
-export type RotationDeps = {
+export type AuthorityRotationDeps = {
   estate: Estate;
-  kms: Kms;
-  generator: ValueGenerator;
+  kms: KmsClient;
+  generator: GeneratedValueScheduler;
   config: { requestBudgetMs: number };
 };
 
@@ -18,7 +23,7 @@ export type RotationDeps = {
  * @throws ColonnadeError `not_found` | `conflict`
  */
 export async function requireRotatable(
-  { estate, kms, generator }: RotationDeps,
+  { estate, kms, generator }: AuthorityRotationDeps,
   name: string,
   call: CallContext,
 ): Promise<number> {
@@ -36,13 +41,13 @@ export async function requireRotatable(
  * @throws ColonnadeError from crypto-kms
  */
 export async function rotateAuthority(
-  { kms, generator, config }: RotationDeps,
+  { kms, generator, config }: AuthorityRotationDeps,
   principal: Principal,
   current: { name: string; step: number },
   call: CallContext,
-): Promise<Authority> {
+): Promise<CertificateAuthority> {
   // Restart the deadline, because in a large estate the preceding search can use it up.
-  const next = await kms.rotateAuthority(principal, current, restartCall(config.requestBudgetMs, call));
+  const next = await kms.rotateAuthority(principal, current, withNewDeadline(config.requestBudgetMs, call));
   generator.requestFullPass();
   return next;
 }
@@ -60,10 +65,10 @@ export async function findScopesUsingAuthority(store: Estate['store'], name: str
  * Finds a certificate that still has an older bundle from this CA, and that the next rotation step would cut off from
  * its peers.
  */
-async function findStaleCertificate(store: Estate['store'], { name, bundle }: Authority) {
+async function findStaleCertificate(store: Estate['store'], { name, bundle }: CertificateAuthority) {
   const isBehind = (slot: GeneratedSlot) => {
     const { recipe } = slot.source;
-    return recipe.type === 'certificate' && recipe.ca === name && hasOutdatedBundle(slot, bundle);
+    return recipe.type === 'certificate' && recipe.ca === name && hasOutdatedCaBundle(slot, bundle);
   };
   for await (const slots of findAllSlots(store)) {
     const staleSlot = slots.find(isBehind);

@@ -1,25 +1,25 @@
 import {
   ColonnadeError,
+  type GeneratedValueRecipe,
   hasOutline,
   minionTarget,
   parseDurationMs,
   parseEnv,
-  type Recipe,
   readOutline,
 } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
-import { readRecipe } from '@colonnade/merge';
+import { parseGenerateRecipe } from '@colonnade/merge';
 import { isMapping, type ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
   getGeneratedPillarName,
   getGeneratedState,
-  isGeneratedName,
+  isGeneratedPillarName,
   listMarkers,
   type PathStep,
 } from '@colonnade/value/outline';
 import type { MinionKey } from '../minions/reach.ts';
-import { isDifferentCertificate, resolveRecipeForScope } from '../secrets/outlines/generated-state.ts';
+import { isDifferentCertificateRecipe, resolveRecipeForScope } from '../secrets/outlines/generated-state.ts';
 
 /** Works out where generated values are stored and when they are due, without any I/O. */
 
@@ -28,7 +28,7 @@ export type RecipeSource = {
   pillar: PillarRecord;
   path: readonly PathStep[];
   marker: ValueObject;
-  recipe: Recipe;
+  recipe: GeneratedValueRecipe;
 };
 
 /** The location of one generated value: the recipe's own marker, or a minion's `generated/ID` pillar. */
@@ -57,7 +57,7 @@ export function listRecipeSources(pillar: PillarRecord): RecipeSource[] {
         pillar,
         path: located.path,
         marker: located.marker,
-        recipe: readRecipe(located),
+        recipe: parseGenerateRecipe(located),
       }));
   } catch (error) {
     if (error instanceof ColonnadeError) return [];
@@ -82,14 +82,14 @@ export function listCertificateRecipes(pillar: Pick<PillarRecord, 'value'> | und
 }
 
 /** Whether a pillar is a minion's own generated value. */
-export function isGenerated({ name, value }: Pick<PillarRecord, 'name' | 'value'>): boolean {
-  return isGeneratedName(name) && readOutline(value)?.generated === true;
+export function isMinionGeneratedPillar({ name, value }: Pick<PillarRecord, 'name' | 'value'>): boolean {
+  return isGeneratedPillarName(name) && readOutline(value)?.generated === true;
 }
 
 /** Whether a pillar is a per-minion certificate whose names would be wrong if it moved to `newAddress`. */
 export function wouldChangeCertificateNames(pillar: PillarRecord, newAddress: PillarAddress): boolean {
-  if (!isGenerated(pillar)) return false;
-  const recipe = readRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
+  if (!isMinionGeneratedPillar(pillar)) return false;
+  const recipe = parseGenerateRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
   if (recipe.type !== 'certificate') return false;
   const getNamesAt = (address: PillarAddress) =>
     String((resolveRecipeForScope(recipe, address) as typeof recipe).names ?? address.tgtId);
@@ -107,7 +107,7 @@ export function buildMinionSlot(
   ownPillars: ReadonlyMap<string, readonly PillarRecord[]>,
 ): GeneratedSlot {
   const name = getGeneratedPillarName(source.marker) ?? '';
-  const stored = ownPillars.get(name)?.find(isGenerated);
+  const stored = ownPillars.get(name)?.find(isMinionGeneratedPillar);
   const valueMarker = stored && (readOutline(stored.value)?.value as ValueObject);
   return { source, address: { ...minionTarget(id, master), name }, stored, valueMarker };
 }
@@ -119,7 +119,7 @@ export function getMarkerTimeMs(marker: ValueObject | undefined, member: string)
 }
 
 /** Returns when a value is due for scheduled rotation or certificate renewal, or Infinity if never. */
-export function computeScheduledMs(marker: ValueObject, every: string | undefined): number {
+export function computeNextRotationMs(marker: ValueObject, every: string | undefined): number {
   const rotatesMs =
     every === undefined ? Infinity : (getMarkerTimeMs(marker, 'made_at') ?? 0) + parseDurationMs(every);
   return Math.min(rotatesMs, getMarkerTimeMs(marker, 'renew_at') ?? Infinity);
@@ -133,10 +133,10 @@ export function computeDueAtMs(slot: GeneratedSlot, bundle: string | undefined):
   const { valueMarker, source } = slot;
   if (valueMarker === undefined || getGeneratedState(valueMarker)?.current === undefined) return 0;
   const isReplaced =
-    isGeneratedBefore(slot, 'rotated_at') || isDifferentCertificate(source.marker, valueMarker);
-  return isReplaced || hasOutdatedBundle(slot, bundle)
+    predatesRecipeRotation(slot, 'rotated_at') || isDifferentCertificateRecipe(source.marker, valueMarker);
+  return isReplaced || hasOutdatedCaBundle(slot, bundle)
     ? 0
-    : computeScheduledMs(valueMarker, source.recipe.every);
+    : computeNextRotationMs(valueMarker, source.recipe.every);
 }
 
 /**
@@ -144,7 +144,7 @@ export function computeDueAtMs(slot: GeneratedSlot, bundle: string | undefined):
  * recipe, plus `dropped_at` if the previous values are dropped. Each minion's value records the `rotated_at` that it
  * was generated for, so clocks on different hosts are never compared.
  */
-export function isGeneratedBefore(
+export function predatesRecipeRotation(
   { valueMarker, source }: GeneratedSlot,
   time: 'rotated_at' | 'dropped_at',
 ): boolean {
@@ -152,7 +152,7 @@ export function isGeneratedBefore(
 }
 
 /** Whether a slot holds a certificate from a different rotation step of its CA. */
-export function hasOutdatedBundle({ valueMarker }: GeneratedSlot, bundle: string | undefined): boolean {
+export function hasOutdatedCaBundle({ valueMarker }: GeneratedSlot, bundle: string | undefined): boolean {
   const current = valueMarker && getGeneratedState(valueMarker)?.current;
   return bundle !== undefined && isMapping(current) && current.ca !== bundle;
 }

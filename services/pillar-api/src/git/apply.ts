@@ -1,26 +1,26 @@
 import {
-  AUDIT_DIGEST,
-  AUDIT_REASON,
   ColonnadeError,
   type ErrorCode,
   type ErrorOptions,
+  PLAN_DIGEST_ANNOTATION,
   type Plan,
+  REASON_ANNOTATION,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { sealPlannedRecords } from '../bulk/seal-batch.ts';
 import { createImportStaging, forEachBatch } from '../bulk/staging.ts';
-import { getNewValue, withFinalValue } from '../effects/simulate-mutations.ts';
+import { getNewValue, withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
-import type { ChangeRequest, FileSecrets } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import type { ChangeRequest, PlanSecretsSummary } from '../estate/pipeline-types.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';
-import { gatherLocalFields } from './assemble.ts';
-import { addSecretsToReason, summarizeSecrets } from './file-secrets.ts';
+import { combineInPlaceSecretFields } from './assemble.ts';
+import { addSecretsToReason, summarizePlanSecrets } from './file-secrets.ts';
 import {
-  type FileStep,
   type FilesPlan,
   type FilesPlanDeps,
   type FilesPlanOptions,
+  type FilesPlanStep,
   planFiles,
 } from './plan.ts';
 
@@ -58,13 +58,13 @@ export async function applyFiles(deps: FilesPlanDeps, options: ApplyOptions): Pr
   const reason = getCurrentReason() ?? `Apply ${options.commit}`;
   for (let attempt = 1; ; attempt += 1) {
     const plan = await planFiles(deps, options);
-    annotateAudit({ [AUDIT_DIGEST]: plan.report.digest });
+    annotateAudit({ [PLAN_DIGEST_ANNOTATION]: plan.report.digest });
     assertApplicable(plan.report, options.confirm);
     if (plan.steps.length === 0 && options.commit === options.repository.appliedCommit) return plan.report;
     const origins = plan.steps.flatMap((step) => step.origins ?? []);
-    const secrets = summarizeSecrets(plan.report, origins);
+    const secrets = summarizePlanSecrets(plan.report, origins);
     const fullReason = addSecretsToReason(reason, origins);
-    if (fullReason !== reason) annotateAudit({ [AUDIT_REASON]: fullReason });
+    if (fullReason !== reason) annotateAudit({ [REASON_ANNOTATION]: fullReason });
     try {
       const applied = {
         repository: options.repository.id,
@@ -77,7 +77,7 @@ export async function applyFiles(deps: FilesPlanDeps, options: ApplyOptions): Pr
       return { ...plan.report, clock };
     } catch (error) {
       if (!(error instanceof ColonnadeError) || !RACE_CODES.includes(error.code)) throw error;
-      const isRace = (await readChanges(store)).clock.tick !== plan.estate.clock.tick;
+      const isRace = (await readClockAndChangedKeys(store)).clock.tick !== plan.estate.clock.tick;
       if (!isRace || error.field === 'propose') throw error;
       // The caller's permissions and the files' ancestry were checked against the repository's earlier state.
       if ((await store.getRepository(options.repository.id))?.tick !== options.repository.tick)
@@ -112,7 +112,7 @@ async function writePlan(
   deps: FilesPlanDeps,
   { estate, steps, report, previewed }: FilesPlan,
   options: ApplyOptions,
-  fileSecrets: FileSecrets | undefined,
+  fileSecrets: PlanSecretsSummary | undefined,
 ): Promise<number> {
   if (previewed === undefined) throw new ColonnadeError('internal', 'a plan without problems has no outcome');
   const { repository, commit, signal } = options;
@@ -139,7 +139,7 @@ async function writePlan(
     const unchanged = { kind: 'scope.requireSharedUnchanged', since: estate.clock.tick } as const;
     await staging.addUnaudited(steps.length === 0 ? [applied] : [applied, unchanged]);
     await forEachBatch(steps, deps.maxMib, async (batch) => {
-      for (const step of batch as FileStep[]) await assembleSecrets(deps, options, step, needsProposal);
+      for (const step of batch as FilesPlanStep[]) await assembleSecrets(deps, options, step, needsProposal);
       await staging.add(batch);
       signal.throwIfAborted();
     });
@@ -159,12 +159,12 @@ async function writePlan(
 async function assembleSecrets(
   { estate: { store }, kms, newCall }: FilesPlanDeps,
   { principal, actor }: ApplyOptions,
-  step: FileStep,
+  step: FilesPlanStep,
   needsProposal: boolean,
 ): Promise<void> {
   const { planned, assembly } = step;
   if (assembly === undefined || planned.change === undefined) return;
-  await gatherLocalFields(kms, planned, assembly, newCall());
+  await combineInPlaceSecretFields(kms, planned, assembly, newCall());
   const { change } = planned;
   const move = assembly.move?.step;
   if (move === undefined) return;
@@ -175,5 +175,5 @@ async function assembleSecrets(
   planned.fields = undefined;
   const caller = { principal: actor.request?.principal ?? principal, call: newCall() };
   const value = await moveSecrets({ store, kms }, caller, move, getNewValue(change));
-  Object.assign(change, withFinalValue(change, value));
+  Object.assign(change, withDeferredStepValue(change, value));
 }

@@ -9,7 +9,7 @@ import {
   createMarker,
   findField,
   formatFieldPath,
-  GENERATED_PREFIX,
+  GENERATED_PILLAR_PREFIX,
   listMarkers,
   listSealedFields,
   mapMarkers,
@@ -17,12 +17,12 @@ import {
 } from '@colonnade/value/outline';
 import { createReservedNameError } from '../bulk/plan-outline.ts';
 import type { PlannedRecord } from '../bulk/planned-record.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { isSecretReference, toMarkerKey } from '../pipeline/checks/secret-placement.ts';
 import { combineSecretFields } from '../secrets/outlines/move.ts';
-import { planOutline } from '../secrets/outlines/plan.ts';
+import { planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import { type ComparisonContext, FieldError, type SecretAssembly, type SecretOrigin } from './comparison.ts';
 import type { ResolvedMoves } from './moves.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
@@ -36,13 +36,13 @@ type Content = {
 };
 
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
-export async function planAssembledPillar(
+export async function planPillarFromSecretOrigins(
   { planning, moveRights, moves }: ComparisonContext,
   request: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Promise<{ planned: PlannedRecord; assembly: SecretAssembly }> {
   const { file, address, existing } = request;
-  if (address.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
+  if (address.name.startsWith(GENERATED_PILLAR_PREFIX)) throw createReservedNameError();
   const { value, isSecret, details, sources } =
     planWholeSecret(request, origins) ?? planFields(request, origins);
   const isAtSameAddress = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(address);
@@ -90,7 +90,7 @@ function listCarried(
   const secrets = origins.filter(({ op }) => op === 'move').map(({ at, marker }) => ({ ...at, marker }));
   const references = (moves.fields.get(toScopedPillarKey(file.scope, file.name)) ?? []).flatMap(
     ({ source, from, to }) =>
-      listMarkers(findField(getSecretOutline(source.pillar), from)?.value ?? null)
+      listMarkers(findField(getSealedIdOutline(source.pillar), from)?.value ?? null)
         .filter(isSecretReference)
         .map(({ path, marker }) => ({ path: [...to, ...path], marker })),
   );
@@ -136,7 +136,7 @@ function planFields(
 ): Content {
   assertValidOutline(form);
   const byPath = new Map(origins.map(({ at, marker }) => [formatFieldPath(at.path), marker]));
-  const plan = planOutline(
+  const plan = planOutlineSecrets(
     form,
     mapMarkers(form, ({ path }) => byPath.get(formatFieldPath(path)) ?? null),
   );
@@ -160,8 +160,8 @@ function planFields(
  * Gives a planned pillar the fields that need no grant, as the stored value that sealing starts from.
  * @throws ColonnadeError from crypto-kms
  */
-export async function gatherLocalFields(
-  kms: Kms,
+export async function combineInPlaceSecretFields(
+  kms: KmsClient,
   { fields }: PlannedRecord,
   { local }: SecretAssembly,
   call: CallContext,

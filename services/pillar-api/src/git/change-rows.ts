@@ -2,7 +2,7 @@ import {
   type ChangeRow,
   LIMITS,
   type PlannedMove,
-  type ProposalRow,
+  type ProposalChangeRow,
   SECRET_MASK,
 } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
@@ -25,8 +25,8 @@ export type ComparedRecord = Pick<ChangeRow, 'kind' | 'scope'> & {
 const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text']);
 
 /** Returns the rows that fit in a response, with deletions and secrets first. */
-export function limitChangeRows(rows: readonly ProposalRow[]): {
-  changes: ProposalRow[];
+export function limitChangeRows(rows: readonly ProposalChangeRow[]): {
+  changes: ProposalChangeRow[];
   changes_more: number;
 } {
   const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
@@ -87,13 +87,13 @@ export function buildChangeRows({ kind, scope, name, before, after, hidden }: Co
 export function buildMoveRow(
   { kind, scope, name = '', before }: ComparedRecord,
   from: { scope: string; name: string },
-): ProposalRow {
+): ProposalChangeRow {
   const path = `${formatReference(name)} (moved from ${from.scope} ${formatReference(from.name)})`;
   return { op: 'update', kind, scope, path, secret: containsSecret(before), moved_from: from };
 }
 
 /** Lists the sources of moves apart from the rows, for readers that reject a row with a new field. */
-export function separateMoves(rows: readonly ProposalRow[]): {
+export function separateMoves(rows: readonly ProposalChangeRow[]): {
   changes: ChangeRow[];
   moves: PlannedMove[] | undefined;
 } {

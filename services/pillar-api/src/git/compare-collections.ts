@@ -11,7 +11,7 @@ import {
   createNotOwnedError,
   tryCompareRecord,
 } from './comparison.ts';
-import { type FileRecordByKind, toCollectionForm } from './file-form.ts';
+import { type FileRecordByKind, toComparableCollectionValue } from './file-form.ts';
 import {
   buildParentMap,
   getCollectionBranch,
@@ -66,8 +66,8 @@ export async function compareCollections(
           scope,
           line,
           planned,
-          before: existing && toCollectionForm(existing),
-          after: toCollectionForm(next),
+          before: existing && toComparableCollectionValue(existing),
+          after: toComparableCollectionValue(next),
         });
     });
     comparison.planning.lookup.recordChange({ kind: 'collection.put', expect: undefined, record: next });
@@ -142,7 +142,7 @@ export async function planCollectionDeletions(
         scope,
         line: undefined,
         planned,
-        before: toCollectionForm(existing),
+        before: toComparableCollectionValue(existing),
         after: undefined,
       });
     });

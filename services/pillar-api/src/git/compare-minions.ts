@@ -16,7 +16,7 @@ import type { RecordWithLine } from './read-files.ts';
 type File = FileRecordByKind<'minion'>;
 
 /** Plans explicit memberships. An owned minion without a file has none. */
-export async function compareMinions(
+export async function compareMinionMemberships(
   comparison: ComparisonContext,
   files: readonly RecordWithLine<File>[],
   tree: DesiredCollections,

@@ -1,13 +1,13 @@
 import { formatQuantity, isWholeSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { type Value, valuesIdentical } from '@colonnade/value';
+import { type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
 import { type PlannedRecord, toRecordChange } from '../bulk/planned-record.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
-import { planAssembledPillar } from './assemble.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
+import { planPillarFromSecretOrigins } from './assemble.ts';
 import type { DesiredCollections } from './compare-collections.ts';
 import {
   type ComparisonContext,
@@ -18,7 +18,7 @@ import {
   tryCompareRecord,
 } from './comparison.ts';
 import { findDrift } from './drift.ts';
-import { type FileRecordByKind, isInList, toImportTarget, toPillarForm } from './file-form.ts';
+import { type FileRecordByKind, isPathInsideList, toImportTarget, toPillarFileForm } from './file-form.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
 import { createOwnershipCheck } from './ownership.ts';
 import type { RecordWithLine } from './read-files.ts';
@@ -44,9 +44,9 @@ export async function comparePillars(
       : toScopedPillarKey(scope, name);
     const existing = estate.pillars.get(previousKey)?.pillar;
     pillarsWithoutFile.delete(previousKey);
-    const before = existing && toPillarForm(existing);
+    const before = existing && toPillarFileForm(existing);
     const form = existing?.isSecret ? withoutOwnIds(record.form, existing) : record.form;
-    if (!moved && before?.hidden === hidden && valuesIdentical(before.form, form)) continue;
+    if (!moved && before?.hidden === hidden && valuesEqualWithKeyOrder(before.form, form)) continue;
     await tryCompareRecord(comparison, { line, scope, name }, async () => {
       if (!isOwned(scope)) throw createNotOwnedError();
       const target = await resolveTarget(planning.lookup, toImportTarget(scope), planning.principal.sub);
@@ -80,7 +80,7 @@ export async function comparePillars(
   }
   let hiddenCount = 0;
   for (const { scope, pillar } of pillarsWithoutFile.values()) {
-    const { form, hidden } = toPillarForm(pillar);
+    const { form, hidden } = toPillarFileForm(pillar);
     if (hidden) hiddenCount += 1;
     await tryCompareRecord(comparison, { scope }, async () => {
       if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
@@ -111,8 +111,8 @@ export async function comparePillars(
 function withoutOwnIds(form: Value, stored: PillarRecord): Value {
   return mapMarkers(form, (located) =>
     located.tag === '!sealed' &&
-    !isInList(located.path) &&
-    matchesStoredMarker(located, getFieldAt(getSecretOutline(stored), located.path))
+    !isPathInsideList(located.path) &&
+    matchesStoredMarker(located, getFieldAt(getSealedIdOutline(stored), located.path))
       ? createMarker('!secret', null)
       : located.marker,
   );
@@ -131,7 +131,7 @@ async function planPillar(
     );
   const origins = await findSecretOrigins(comparison, request);
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
-    return { ...(await planAssembledPillar(comparison, request, origins)), origins };
+    return { ...(await planPillarFromSecretOrigins(comparison, request, origins)), origins };
   const record = { kind: 'pillar', ...toImportTarget(scope), name, outline: form, hidden } as const;
   return { planned: await planRecord(comparison.planning, record), origins };
 }

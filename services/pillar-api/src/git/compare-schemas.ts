@@ -4,7 +4,7 @@ import { describeFieldPath, valueToOutline } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
 import { toRecordChange } from '../bulk/planned-record.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
-import { toSchemaForm } from '../estate/schema-form.ts';
+import { toComparableSchemaValue } from '../estate/schema-form.ts';
 import type { DesiredCollections } from './compare-collections.ts';
 import {
   type ComparisonContext,
@@ -61,6 +61,6 @@ function planDeletion(schema: SchemaRecord): FileDifference {
   const { id, tick: expect } = schema;
   const change = { kind: 'schema.delete', id, expect } as const;
   const planned = { kind: 'schema', key: id, stored: schema, change } as const;
-  const before = valueToOutline(toSchemaForm(schema));
+  const before = valueToOutline(toComparableSchemaValue(schema));
   return { scope: getSchemaScope(schema), schema, line: undefined, planned, before, after: undefined };
 }

@@ -6,7 +6,7 @@ import {
   type Plan,
   type PlanOutcome,
 } from '@colonnade/contracts';
-import type { DeferredMove, PillarDraft, PillarRecord } from '@colonnade/estate-store';
+import type { DeferredSecretMove, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
@@ -19,11 +19,11 @@ import type { PlannedRecord, PlanningContext } from '../bulk/planned-record.ts';
 import type { SecretFieldSource } from '../secrets/outlines/move.ts';
 import type { DriftBaseline, DriftSubject } from './drift.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';
-import type { OfferedSecretFinder } from './offered-secrets.ts';
+import type { ProposedSecretLookup } from './offered-secrets.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import type { PastSecretSearch } from './past-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
-import type { SupplierFinder } from './suppliers.ts';
+import type { SecretSupplierLookup } from './suppliers.ts';
 
 /** `field` is a path within the record. */
 export type PlanProblem = Plan['problems'][number] & { field?: string | undefined };
@@ -41,7 +41,7 @@ export type SecretAssembly = {
   /** The fields that are already encrypted for the pillar's place. */
   local: SecretFieldSource[];
   /** Set if secrets get a new place. `waits` means that the caller may not give them one. */
-  move?: { step: DeferredMove; waits: boolean } | undefined;
+  move?: { step: DeferredSecretMove; waits: boolean } | undefined;
 };
 
 /** A record that the files change. `before` is undefined for a new record, and `after` for a deleted one. */
@@ -71,8 +71,8 @@ export type ComparisonContext = {
   /** Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. */
   moveRights: { canPlace: boolean; canDecrypt: boolean };
   searchPastSecrets: PastSecretSearch;
-  findOfferedSecret: OfferedSecretFinder;
-  findSupplier: SupplierFinder;
+  findOfferedSecret: ProposedSecretLookup;
+  findSupplier: SecretSupplierLookup;
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */
   differences: FileDifference[];

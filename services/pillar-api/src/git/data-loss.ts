@@ -2,9 +2,9 @@ import { DEFAULT_MAX_DELETIONS, formatFileScope, formatQuantity } from '@colonna
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { type FoundMarker, formatFieldPath, formatReference, listMarkers } from '@colonnade/value/outline';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import type { ComparisonContext, FileDifference, SecretOrigin } from './comparison.ts';
-import { isInList } from './file-form.ts';
+import { isPathInsideList } from './file-form.ts';
 import type { ResolvedMoves } from './moves.ts';
 import { getSecretId, keepsGeneratedValue, listSecretMarkers } from './secret-markers.ts';
 import { describeSecretLocation } from './secret-origins.ts';
@@ -14,7 +14,7 @@ import { suggestMovedEntry } from './suggest-move.ts';
 
 const MOVED_HINT = 'If it was renamed or moved, list it under "moved" instead, which keeps its value';
 
-export function checkDeletions({ head, moves, differences, problems }: ComparisonContext): void {
+export function checkDeletionLimit({ head, moves, differences, problems }: ComparisonContext): void {
   const maxDeletions = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
   const count = differences.reduce((sum, difference) => sum + countDeletions(difference, moves), 0);
   if (count <= maxDeletions) return;
@@ -70,7 +70,7 @@ export function checkSecretLoss(
       unused.delete(formatReference(pillar?.name ?? '', path));
     if (stored === undefined) continue;
     const location = { scope: movedFrom ?? scope, name: stored.name };
-    for (const oldSecret of listSecretMarkers(getSecretOutline(stored))) {
+    for (const oldSecret of listSecretMarkers(getSealedIdOutline(stored))) {
       const keptOrigin = origins.find(
         ({ op, marker }) => op === 'keep' && getSecretId(marker) === getSecretId(oldSecret.marker),
       );
@@ -119,7 +119,7 @@ function isSamePath(a: FoundMarker, b: FoundMarker): boolean {
 
 /** The notice about the new secret already says that it replaces this one. */
 function isReplaced(oldSecret: FoundMarker, origins: readonly SecretOrigin[]): boolean {
-  if (oldSecret.tag !== '!sealed' || isInList(oldSecret.path)) return false;
+  if (oldSecret.tag !== '!sealed' || isPathInsideList(oldSecret.path)) return false;
   return origins.some(({ op, at }) => op !== 'keep' && at.tag === '!sealed' && isSamePath(at, oldSecret));
 }
 

@@ -1,9 +1,9 @@
 // Tells whether a write outside git makes a repository's files drift.
 import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { valuesIdentical } from '@colonnade/value';
-import type { PillarChange } from '../estate/pipeline-types.ts';
-import { toPillarForm } from './file-form.ts';
+import { valuesEqualWithKeyOrder } from '@colonnade/value';
+import type { PillarRecordChange } from '../estate/pipeline-types.ts';
+import { toPillarFileForm } from './file-form.ts';
 import { createOwnershipCheck } from './ownership.ts';
 
 type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
@@ -12,7 +12,10 @@ type Warning = NonNullable<PlanOutcome['warnings']>[number];
 const MAX_CHECKED = 100;
 
 /** Warns once for each repository that owns a changed pillar. Only the first `MAX_CHECKED` changes are checked. */
-export async function findDriftWarnings(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
+export async function findDriftWarnings(
+  store: Store,
+  pillars: readonly PillarRecordChange[],
+): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const { before, after } of pillars.slice(0, MAX_CHECKED)) {
     const pillar = after ?? before;
@@ -28,18 +31,18 @@ export async function findDriftWarnings(store: Store, pillars: readonly PillarCh
 /** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
 export async function findDriftedRepository(
   store: Store,
-  { before, after }: PillarChange,
+  { before, after }: PillarRecordChange,
 ): Promise<string | undefined> {
   const sides = [before, after]
     .filter((pillar) => pillar !== undefined)
-    .filter((pillar) => !toPillarForm(pillar).hidden);
+    .filter((pillar) => !toPillarFileForm(pillar).hidden);
   const [first, second] = sides;
   const isSameAddress = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
   if (
     first &&
     second &&
     isSameAddress &&
-    valuesIdentical(toPillarForm(first).form, toPillarForm(second).form)
+    valuesEqualWithKeyOrder(toPillarFileForm(first).form, toPillarFileForm(second).form)
   )
     return undefined;
   const repositories = await store.listRepositories();

@@ -15,19 +15,19 @@ import {
   type RecordsWithHistory,
   type RepositoryRecord,
 } from '@colonnade/estate-store';
-import { stringifyCanonical, valuesIdentical } from '@colonnade/value';
+import { stringifyCanonical, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { getVersionVerb } from '@colonnade/value/changes';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
-import { toSchemaForm } from '../estate/schema-form.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
+import { toComparableSchemaValue } from '../estate/schema-form.ts';
 import { iterateProposals, type Proposal } from '../estate/stored-proposals.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
-import { toPillarForm } from './file-form.ts';
+import { toPillarFileForm } from './file-form.ts';
 import { type OwnedEstate, toScopedPillarKey } from './owned-estate.ts';
-import { wasForeign } from './past-secrets.ts';
+import { wasCollectionOutsideRepository } from './past-secrets.ts';
 
 // A record has drifted if its file form differs from the one last pulled or applied.
 
@@ -91,7 +91,7 @@ export async function* findDrift<S extends DriftSubject>(
   baseline: DriftBaseline,
   subjects: readonly S[],
 ): AsyncGenerator<{ subject: S; detail: string; wasMoved: boolean }> {
-  const { changed } = await readChanges(store, { ...estate.clock, tick: baseline.upTo });
+  const { changed } = await readClockAndChangedKeys(store, { ...estate.clock, tick: baseline.upTo });
   const keys = changed === 'all' ? undefined : new Set<string>(changed);
   const candidates = subjects.filter((subject) => {
     const tick = findCurrentRecord(estate, subject)?.tick;
@@ -107,7 +107,12 @@ export async function* findDrift<S extends DriftSubject>(
       const baselineVersion = past?.versionsByName.get(subject.pillar?.name ?? '');
       if (
         baselineVersion &&
-        (await wasForeign(store, estate, subject.scope, Math.max(baselineVersion.tick, baseline.upTo)))
+        (await wasCollectionOutsideRepository(
+          store,
+          estate,
+          subject.scope,
+          Math.max(baselineVersion.tick, baseline.upTo),
+        ))
       )
         past?.versionsByName.delete(baselineVersion.name);
       const causes = await (past === undefined
@@ -250,9 +255,9 @@ async function* iterateVersionsAfter(store: Store, pid: string, tick: number): A
 
 function hasSameForm(version: PillarVersion, other: PillarRecord): boolean {
   if (version.purged) return false;
-  const left = toPillarForm(version);
-  const right = toPillarForm(other);
-  return left.hidden === right.hidden && valuesIdentical(left.form, right.form);
+  const left = toPillarFileForm(version);
+  const right = toPillarFileForm(other);
+  return left.hidden === right.hidden && valuesEqualWithKeyOrder(left.form, right.form);
 }
 
 function hasNewSecret(before: PillarVersion, after: PillarVersion): boolean {
@@ -268,7 +273,7 @@ function findRecordDriftCauses(
 ): Promise<readonly DriftCause[]> {
   if (schema !== undefined)
     return findCausesInStates(store.readStates('schemas', formatSchemaId(schema)), baseline, (state) =>
-      state === undefined ? '' : stringifyCanonical(toSchemaForm(state)),
+      state === undefined ? '' : stringifyCanonical(toComparableSchemaValue(state)),
     );
   if (scope.kind === 'minion')
     return findCausesInStates(store.readStates('minions', formatMinionKey(scope)), baseline, (minion) =>
@@ -285,7 +290,8 @@ async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: DriftB
   for (const [index, { record, end }] of states.entries()) {
     if (end?.isDeleted && end.tick <= upTo) continue;
     const tick = Math.max(record.tick, upTo);
-    if (!(await wasForeign(store, estate, { kind: 'collection', id }, tick))) return states.slice(index);
+    if (!(await wasCollectionOutsideRepository(store, estate, { kind: 'collection', id }, tick)))
+      return states.slice(index);
   }
   return [];
 }

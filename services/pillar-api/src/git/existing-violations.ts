@@ -6,7 +6,7 @@ import type { FilesPlan, FilesPlanDeps } from './plan.ts';
 const MAX_VIOLATION_NOTES = 100;
 
 /** Adds notes about existing schema violations in the plan's scopes. These do not block the plan. */
-export async function addExistingViolations(
+export async function addExistingSchemaViolationNotes(
   { estate: { store }, references, schemas }: FilesPlanDeps,
   { report, estate }: FilesPlan,
   signal: AbortSignal,

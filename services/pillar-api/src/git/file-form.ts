@@ -1,4 +1,4 @@
-import { type FileRecord, type FileScope, readOutline } from '@colonnade/contracts';
+import { type EstateFileRecord, type FileScope, readOutline } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { parseValue, toOrderedObject, type Value } from '@colonnade/value';
 import { createMarker, mapMarkers, stripGeneratedState, valueToOutline } from '@colonnade/value/outline';
@@ -6,28 +6,31 @@ import { parseRule } from '../minions/membership/rule.ts';
 
 // The form that a record takes in files. Rotations and rewraps do not change it.
 
-export type PillarForm = { form: Value; hidden: boolean };
-export type FileRecordByKind<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
+export type PillarFileForm = { form: Value; hidden: boolean };
+export type FileRecordByKind<K extends EstateFileRecord['kind']> = Extract<EstateFileRecord, { kind: K }>;
 
 const STORED_SECRET = createMarker('!secret', null);
 
 /**
  * Converts a pillar to its file form. Secrets in lists keep their IDs, because a position alone doesn't identify them.
  */
-export function toPillarForm({ value, isSecret }: Pick<PillarRecord, 'value' | 'isSecret'>): PillarForm {
+export function toPillarFileForm({
+  value,
+  isSecret,
+}: Pick<PillarRecord, 'value' | 'isSecret'>): PillarFileForm {
   const outline = readOutline(value);
   if (outline === undefined) return { form: isSecret ? STORED_SECRET : valueToOutline(value), hidden: false };
   const form = mapMarkers(stripGeneratedState(outline.value), ({ tag, marker, path }) =>
-    tag === '!sealed' && !isInList(path) ? STORED_SECRET : marker,
+    tag === '!sealed' && !isPathInsideList(path) ? STORED_SECRET : marker,
   );
   return { form, hidden: outline.hidden };
 }
 
-export function isInList(path: readonly (string | number)[]): boolean {
+export function isPathInsideList(path: readonly (string | number)[]): boolean {
   return path.some((step) => typeof step === 'number');
 }
 
-export function toCollectionForm({ name, parentId, rule }: CollectionRecord): Value {
+export function toComparableCollectionValue({ name, parentId, rule }: CollectionRecord): Value {
   const fields = { name, parent: parentId, rule: rule === undefined ? undefined : parseValue(rule) };
   return toOrderedObject(
     Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined),

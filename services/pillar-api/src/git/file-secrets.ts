@@ -1,17 +1,17 @@
 // Carries a plan's facts about secrets over to its proposal and to the history.
 import { clipText, type Plan } from '@colonnade/contracts';
 import type { Person } from '../auth/person.ts';
-import type { FileSecrets } from '../estate/pipeline-types.ts';
+import type { PlanSecretsSummary } from '../estate/pipeline-types.ts';
 import type { SecretOrigin } from './comparison.ts';
 import { getSecretId, keepsGeneratedValue } from './secret-markers.ts';
 
 const MAX_REUSED = 100;
 const MAX_NAME_CHARS = 200;
 
-export function summarizeSecrets(
+export function summarizePlanSecrets(
   { outcome }: Plan,
   origins: readonly SecretOrigin[],
-): FileSecrets | undefined {
+): PlanSecretsSummary | undefined {
   if (outcome?.secrets === undefined) return undefined;
   const suppliers = listSuppliers(origins);
   return {
@@ -32,7 +32,9 @@ function listSuppliers(origins: readonly SecretOrigin[]): Person[] {
   return origins.flatMap((origin) => ('supplier' in origin ? (origin.supplier ?? []) : []));
 }
 
-export function listSupplierNames(secrets: Pick<FileSecrets, 'suppliers'> | undefined): string[] {
+export function listSecretSupplierNames(
+  secrets: Pick<PlanSecretsSummary, 'suppliers'> | undefined,
+): string[] {
   return [...new Set(secrets?.suppliers.map(({ tokens: [ownToken] }) => ownToken.sub))];
 }
 
@@ -42,7 +44,7 @@ export function addSecretsToReason(reason: string, origins: readonly SecretOrigi
     const matching = origins.filter((origin) => origin.op === op);
     if (matching.length === 0) return [];
     const noun = op === 'take' ? 'secret' : 'restored secret';
-    const names = listSupplierNames({ suppliers: listSuppliers(matching) });
+    const names = listSecretSupplierNames({ suppliers: listSuppliers(matching) });
     const from = names.length === 0 ? '' : ` from ${clipText(names.join(' and '), MAX_NAME_CHARS)}`;
     // Naming the suppliers of only some of the secrets would attribute the others to them.
     const isPartial = from !== '' && listSuppliers(matching).length < matching.length;

@@ -12,7 +12,7 @@ type Store = Pick<EstateStore, 'listVersions' | 'wasApplied'>;
 const MAX_VERSIONS_SEARCHED = 20;
 
 /** Notes each `!secret` that stands for a secret which an apply has replaced since the last pull. */
-export async function addKeptReplacementNotes(
+export async function addUnrevertedSecretNotes(
   store: Store,
   { estate, fileIndex, head: { seen }, notes, findSupplier }: ComparisonContext,
 ): Promise<void> {

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { findField, type PillarReference } from '@colonnade/value/outline';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import type { FileRecordByKind } from './file-form.ts';
 import { type OwnedEstate, type OwnedPillar, toScopedPillarKey } from './owned-estate.ts';
 import type { RecordWithLine } from './read-files.ts';
@@ -132,7 +132,7 @@ function moveCollection(
   });
   if (!applies(entry, { from: getSide(from), to: getSide(to) })) return;
   moves.collections.set(to, from);
-  notes.push(describeRename(from, to));
+  notes.push(describeCollectionRename(from, to));
   const taken = new Set(moves.pillars.values());
   for (const owned of estate.pillars.values()) {
     const key = toScopedPillarKey({ kind: 'collection', id: to }, owned.pillar.name);
@@ -141,7 +141,7 @@ function moveCollection(
   }
 }
 
-export function describeRename(from: string, to: string): string {
+export function describeCollectionRename(from: string, to: string): string {
   return `The collection ${from} is renamed to ${to}. The plan lists this as a deletion and a creation.`;
 }
 
@@ -165,7 +165,7 @@ function moveField(
   const hasSecret = (outline: Value = null, { keys }: PillarReference) =>
     listSecretMarkers(findField(outline, keys)?.value).length > 0;
   const getSide = (stored: OwnedPillar | undefined, pillarKey: string, field: PillarReference) => ({
-    isStored: hasSecret(getSecretOutline(stored?.pillar), field),
+    isStored: hasSecret(getSealedIdOutline(stored?.pillar), field),
     isInFiles: hasSecret(fileIndex.pillars.get(pillarKey)?.form, field),
   });
   const target = moves.pillars.get(key) ?? estate.pillars.get(key);

@@ -2,7 +2,7 @@
 import { isWholeSecret, type ProposalView } from '@colonnade/contracts';
 import {
   type EstateStore,
-  getDeferredStep,
+  getDeferredSecretStep,
   type Mutation,
   type PillarAddress,
   type PillarDraft,
@@ -14,14 +14,14 @@ import { computePillarAfter, getExistingPid } from '../effects/simulate-mutation
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { OwnedEstate } from './owned-estate.ts';
-import { mayHaveBeenForeign } from './past-secrets.ts';
+import { wasPossiblyOutsideRepository } from './past-secrets.ts';
 
 type Store = Pick<EstateStore, 'getVersion' | 'getProposalContent' | 'listProposals' | 'readStates'>;
 
 /** The new secrets that a proposal for a single pillar offers to the files. */
 type Offer = NonNullable<ProposalView['sealed']>;
 
-export type OfferedSecret = {
+export type ProposedSecret = {
   proposal: string;
   author: Person;
   isAuthorized: boolean;
@@ -33,17 +33,20 @@ export type OfferedSecret = {
 };
 
 /** Whether the author of a proposal may still write a pillar. */
-export type AuthorCheck = (
+export type AuthorPermissionCheck = (
   proposal: Pick<Proposal, 'author' | 'createdAtMs'>,
   address: PillarAddress,
 ) => Promise<boolean>;
 
-export type OfferedSecretFinder = (address: PillarAddress, id: string) => Promise<OfferedSecret | undefined>;
+export type ProposedSecretLookup = (
+  address: PillarAddress,
+  id: string,
+) => Promise<ProposedSecret | undefined>;
 
 const MAX_OFFERED = 100;
 
 /** Returns undefined unless the write only supplies new secrets to one pillar. */
-export async function findSecretOffer(
+export async function findProposedSecretFields(
   store: Store,
   mutations: readonly Mutation[],
 ): Promise<Offer | undefined> {
@@ -53,7 +56,7 @@ export async function findSecretOffer(
   const { base, source } = await readSides(store, mutation);
   // Encrypting a stored value purges the history, which an apply would not do.
   const seals = 'purgesHistory' in mutation && mutation.purgesHistory;
-  if (source === undefined || seals || getDeferredStep(mutation)) return undefined;
+  if (source === undefined || seals || getDeferredSecretStep(mutation)) return undefined;
   if (base !== undefined && isWholeSecret(base) !== isWholeSecret(source)) return undefined;
   const storedIds = new Set(listSealedIds(base).map(({ id }) => id));
   const fields = listSealedIds(source)
@@ -63,11 +66,11 @@ export async function findSecretOffer(
   return fields.length === 0 ? undefined : { pillarenv: source.pillarenv, name: source.name, fields };
 }
 
-export function createOfferedSecretFinder(
+export function createProposedSecretLookup(
   store: Store,
   estate: OwnedEstate,
-  canStillWrite: AuthorCheck,
-): OfferedSecretFinder {
+  canStillWrite: AuthorPermissionCheck,
+): ProposedSecretLookup {
   let openProposals: Proposal[] | undefined;
   return async (address, id) => {
     const { pillarenv, name } = address;
@@ -86,7 +89,7 @@ export function createOfferedSecretFinder(
     if (source === undefined) return undefined;
     const { since = proposal.tick } = proposal;
     const scope = { kind: 'collection', id: address.tgtId } as const;
-    if (address.tgtType === 'collection' && (await mayHaveBeenForeign(store, estate, scope, since)))
+    if (address.tgtType === 'collection' && (await wasPossiblyOutsideRepository(store, estate, scope, since)))
       return undefined;
     const isNew = base === undefined && (await store.getVersion(source.pid)) === undefined;
     return {

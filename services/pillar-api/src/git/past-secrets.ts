@@ -10,7 +10,7 @@ import type {
 import type { ValueObject } from '@colonnade/value';
 import type { FoundMarker } from '@colonnade/value/outline';
 import { formatMinionKey } from '../minions/reach.ts';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import type { FileRecordByKind } from './file-form.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import { listOwnedIds, ownsWholeEstate } from './ownership.ts';
@@ -75,7 +75,7 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
           const isOwned =
             existing === undefined
               ? await wasOwned(store, estate, file.scope, removal.tick)
-              : !(await wasForeign(store, estate, file.scope, source.tick));
+              : !(await wasCollectionOutsideRepository(store, estate, file.scope, source.tick));
           if (!isOwned) return undefined;
           const wasApplied = await store.wasApplied(removal.tick);
           const outlivedMinion = await wasDeletedSince(store, file.scope, source.tick);
@@ -89,7 +89,7 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
 }
 
 function listSecretIds(pillar: PillarRecord): string[] {
-  return listSecretMarkers(getSecretOutline(pillar)).map(({ marker }) => getSecretId(marker));
+  return listSecretMarkers(getSealedIdOutline(pillar)).map(({ marker }) => getSecretId(marker));
 }
 
 async function wasDeletedSince(store: Store, scope: FileScope, tick: number): Promise<boolean> {
@@ -118,7 +118,7 @@ async function readDeletions(
 }
 
 /** Whether, at a tick, a scope's ID belonged to a collection outside the repository that has since been deleted there. */
-export async function wasForeign(
+export async function wasCollectionOutsideRepository(
   store: Pick<Store, 'readStates'>,
   estate: OwnedEstate,
   scope: FileScope,
@@ -131,8 +131,8 @@ export async function wasForeign(
   return !(await wasOwned(store, estate, scope, tick + 1));
 }
 
-/** Like `wasForeign`, but also true if the history no longer says. An open proposal can outlast the retention period. */
-export async function mayHaveBeenForeign(
+/** Like `wasCollectionOutsideRepository`, but also true if the history no longer says. An open proposal can outlast the retention period. */
+export async function wasPossiblyOutsideRepository(
   store: Pick<Store, 'readStates'>,
   estate: OwnedEstate,
   scope: Extract<FileScope, { kind: 'collection' }>,
@@ -140,7 +140,10 @@ export async function mayHaveBeenForeign(
 ): Promise<boolean> {
   if (await wasOwned(store, estate, scope, tick + 1)) return false;
   const states = await store.readStates('collections', scope.id);
-  return states.every(({ record }) => record.tick > tick) || (await wasForeign(store, estate, scope, tick));
+  return (
+    states.every(({ record }) => record.tick > tick) ||
+    (await wasCollectionOutsideRepository(store, estate, scope, tick))
+  );
 }
 
 /**

@@ -9,26 +9,26 @@ import type { EstateStore, ImportChange, PillarRecord, RepositoryRecord } from '
 import type { Principal } from '../auth/authenticate.ts';
 import {
   createImportLookup,
-  type ImportStep,
+  type PlannedRecordWithLine,
   type PlanningContext,
   toRecordChange,
 } from '../bulk/planned-record.ts';
-import { viewOutcome } from '../effects/coverage.ts';
+import { viewPlanOutcome } from '../effects/coverage.ts';
 import { describeSchemaViolation } from '../effects/describe.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import type {
   Actor,
-  ChangeOutcome,
+  ChangeEvaluation,
   ChangeProblem,
   ChangeRequest,
   RecordChange,
 } from '../estate/pipeline-types.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { requireAuthorities } from '../secrets/outlines/write.ts';
+import { assertCertificateAuthoritiesExist } from '../secrets/outlines/write.ts';
 import { compareCollections, planCollectionDeletions } from './compare-collections.ts';
-import { compareMinions } from './compare-minions.ts';
+import { compareMinionMemberships } from './compare-minions.ts';
 import { comparePillars } from './compare-pillars.ts';
 import { compareSchemas } from './compare-schemas.ts';
 import {
@@ -37,12 +37,12 @@ import {
   type PlanProblem,
   tryCompareRecord,
 } from './comparison.ts';
-import { checkDeletions, checkSecretLoss, checkUnpulledSecrets } from './data-loss.ts';
+import { checkDeletionLimit, checkSecretLoss, checkUnpulledSecrets } from './data-loss.ts';
 import { findDrift, getDriftBaseline } from './drift.ts';
 import type { FileRecordByKind } from './file-form.ts';
-import { addKeptReplacementNotes } from './kept-replacements.ts';
-import { describeRename, indexFiles, resolveMoves } from './moves.ts';
-import { type AuthorCheck, createOfferedSecretFinder } from './offered-secrets.ts';
+import { addUnrevertedSecretNotes } from './kept-replacements.ts';
+import { describeCollectionRename, indexFiles, resolveMoves } from './moves.ts';
+import { type AuthorPermissionCheck, createProposedSecretLookup } from './offered-secrets.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
 import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
 import { createPastSecretSearch } from './past-secrets.ts';
@@ -50,14 +50,14 @@ import type { RecordWithLine } from './read-files.ts';
 import { buildPlanReport } from './report.ts';
 import { findRequiredPermissions, predictApprovals } from './required-permissions.ts';
 import { createMoveSuggester } from './suggest-move.ts';
-import { createSupplierFinder } from './suppliers.ts';
+import { createSecretSupplierLookup } from './suppliers.ts';
 
 export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> & {
   estate: Estate;
-  kms: Kms;
+  kms: KmsClient;
   references: ReferenceCache;
   newCall: () => CallContext;
-  canStillWrite: AuthorCheck;
+  canStillWrite: AuthorPermissionCheck;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
@@ -72,14 +72,14 @@ export type FilesPlanOptions = {
   signal: AbortSignal;
 };
 
-export type FileStep = ImportStep & Pick<FileDifference, 'assembly' | 'origins'>;
+export type FilesPlanStep = PlannedRecordWithLine & Pick<FileDifference, 'assembly' | 'origins'>;
 
 export type FilesPlan = {
   report: Plan;
   estate: OwnedEstate;
-  steps: FileStep[];
+  steps: FilesPlanStep[];
   /** Undefined if a record was rejected. */
-  previewed?: { change: ChangeRequest; outcome: ChangeOutcome; renames: string[] | undefined };
+  previewed?: { change: ChangeRequest; outcome: ChangeEvaluation; renames: string[] | undefined };
 };
 
 const MAX_RENAMES = 100;
@@ -114,8 +114,8 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
     if (wasMoved) movedByHand.add(subject.stored);
   }
   await checkUnpulledSecrets(store, comparison);
-  await addKeptReplacementNotes(store, comparison);
-  checkDeletions(comparison);
+  await addUnrevertedSecretNotes(store, comparison);
+  checkDeletionLimit(comparison);
   checkSecretLoss(comparison, movedByHand);
   if (problems.some(({ code }) => code === 'drift'))
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
@@ -142,13 +142,13 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
     applier,
     comparison.differences,
   );
-  const outcomeView = viewOutcome(effects, {
+  const outcomeView = viewPlanOutcome(effects, {
     ...outcome,
     warnings: [...warnings, ...outcome.warnings].slice(0, MAX_WARNINGS),
   });
   const planOutcome = { ...outcomeView, needs: needs.length > 0 ? needs : undefined };
   const report = buildPlanReport(comparison, effects, protections, planOutcome);
-  const renames = [...comparison.moves.collections].map(([to, from]) => describeRename(from, to));
+  const renames = [...comparison.moves.collections].map(([to, from]) => describeCollectionRename(from, to));
   const previewed = {
     change,
     outcome,
@@ -183,8 +183,8 @@ function startComparison(
       canDecrypt: actor.request?.principal.access.estateWide.has('secret:reveal') === true,
     },
     searchPastSecrets: createPastSecretSearch(store, estate),
-    findSupplier: createSupplierFinder(store),
-    findOfferedSecret: createOfferedSecretFinder(store, estate, deps.canStillWrite),
+    findSupplier: createSecretSupplierLookup(store),
+    findOfferedSecret: createProposedSecretLookup(store, estate, deps.canStillWrite),
     suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
     secrets: [],
@@ -197,7 +197,7 @@ function withPreviousLocation(difference: FileDifference): FileDifference[] {
   return movedFrom ? [{ ...difference, scope: movedFrom, pillar: stored }, difference] : [difference];
 }
 
-function toPlanProblems({ check, detail }: ChangeProblem, { effects }: ChangeOutcome): PlanProblem[] {
+function toPlanProblems({ check, detail }: ChangeProblem, { effects }: ChangeEvaluation): PlanProblem[] {
   if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
   return (effects?.misfits ?? []).map((violation) => ({
@@ -218,12 +218,12 @@ async function compareAll(
     filterByKind('collection'),
     repository?.owner ?? principal.sub,
   );
-  await compareMinions(comparison, filterByKind('minion'), tree);
+  await compareMinionMemberships(comparison, filterByKind('minion'), tree);
   await comparePillars(comparison, store, filterByKind('pillar'), tree);
   await compareSchemas(comparison, filterByKind('schema'), tree);
   await planCollectionDeletions(comparison, store, tree);
   return comparison.differences.map(
-    ({ line = 0, planned, assembly, origins }): FileStep => ({ line, planned, assembly, origins }),
+    ({ line = 0, planned, assembly, origins }): FilesPlanStep => ({ line, planned, assembly, origins }),
   );
 }
 
@@ -309,7 +309,7 @@ async function checkAuthorities(
     const { authorities = [], generate = [] } = difference.planned.fields?.plan ?? {};
     const shared = generate.flatMap(({ recipe }) => (recipe.type === 'certificate' ? recipe.ca : []));
     await tryCompareRecord(comparison, difference, () =>
-      requireAuthorities(kms, [...authorities, ...shared], newCall()),
+      assertCertificateAuthoritiesExist(kms, [...authorities, ...shared], newCall()),
     );
   }
 }

@@ -1,10 +1,10 @@
-import { encodeOrdered, type FileRecord, LIMITS, zFileRecord } from '@colonnade/contracts';
+import { type EstateFileRecord, encodeOrdered, LIMITS, zEstateFileRecord } from '@colonnade/contracts';
 import { getExplicitCollections, type RepositoryRecord } from '@colonnade/estate-store';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import type { Estate } from '../estate/estate.ts';
 import { toSchemaRequirements } from '../estate/schema-form.ts';
 import { findDrift, getDriftBaseline } from './drift.ts';
-import { toCollectionFile, toPillarForm } from './file-form.ts';
+import { toCollectionFile, toPillarFileForm } from './file-form.ts';
 import {
   createTooManyRecordsError,
   type OwnedEstate,
@@ -28,10 +28,10 @@ export async function pullFiles(
   if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
   const head = { kind: 'head', records: records.length, seen: estate.clock.tick, drifted } as const;
-  return [head, ...records].map((record) => `${encodeOrdered(zFileRecord, record)}\n`);
+  return [head, ...records].map((record) => `${encodeOrdered(zEstateFileRecord, record)}\n`);
 }
 
-function toFileRecords({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): FileRecord[] {
+function toFileRecords({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): EstateFileRecord[] {
   return [
     ...[...collections.values()]
       .filter(({ id }) => isOwned({ kind: 'collection', id }))
@@ -44,11 +44,12 @@ function toFileRecords({ collections, minions, pillars, schemas, isOwned }: Owne
             master: minion.master,
             id: minion.id,
             collections: [...getExplicitCollections(minion)],
-          }) satisfies FileRecord,
+          }) satisfies EstateFileRecord,
       )
       .filter(({ collections: memberships }) => memberships.length > 0),
     ...[...pillars.values()].map(
-      ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...toPillarForm(pillar) }) as const,
+      ({ scope, pillar }) =>
+        ({ kind: 'pillar', scope, name: pillar.name, ...toPillarFileForm(pillar) }) as const,
     ),
     ...[...schemas.values()].map(
       (schema) =>

@@ -1,15 +1,15 @@
 import {
   ColonnadeError,
-  type FileRecord,
+  type EstateFileRecord,
   type FilesHeader,
   formatQuantity,
   LIMITS,
-  zFileRecord,
+  zEstateFileRecord,
 } from '@colonnade/contracts';
 import { readRecords } from '../bulk/read-records.ts';
 
 /** A record and its line in the request. */
-export type RecordWithLine<R = FileRecord> = { line: number; record: R };
+export type RecordWithLine<R = EstateFileRecord> = { line: number; record: R };
 
 /** The body of a plan or apply request. Its records are read only after the caller is authorized. */
 export type UploadedFiles = { head: FilesHeader; readRest(): Promise<RecordWithLine[]> };
@@ -39,8 +39,8 @@ export async function openUploadedFiles(stream: AsyncIterable<Uint8Array>): Prom
 
 async function* readValidRecords(
   stream: AsyncIterable<Uint8Array>,
-): AsyncGenerator<RecordWithLine<FileRecord | FilesHeader>, undefined> {
-  for await (const result of readRecords(stream, 'json', zFileRecord)) {
+): AsyncGenerator<RecordWithLine<EstateFileRecord | FilesHeader>, undefined> {
+  for await (const result of readRecords(stream, 'json', zEstateFileRecord)) {
     if ('fault' in result) throw createInvalidBodyError(`line ${result.line}: ${result.fault.message}`);
     yield { line: result.line, record: result.record };
   }

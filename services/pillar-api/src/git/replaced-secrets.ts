@@ -1,6 +1,6 @@
 import { type ChangeRow, readOutline } from '@colonnade/contracts';
 import { toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
-import { isRotation } from '@colonnade/value/changes';
+import { isGeneratedValueRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import {
   buildGenerateMarker,
@@ -10,7 +10,7 @@ import {
   getRecipe,
   isMarker,
 } from '@colonnade/value/outline';
-import { isInList } from './file-form.ts';
+import { isPathInsideList } from './file-form.ts';
 
 export type ReplacedSecret = Pick<ChangeRow, 'path' | 'before' | 'after'>;
 
@@ -27,10 +27,12 @@ export function findReplacedSecrets(
     ({ steps, before, after }): ReplacedSecret[] => {
       if (!isMarker(before) || !isMarker(after)) return [];
       const path = formatReference(name, steps);
-      if (isRotation(before, after))
+      if (isGeneratedValueRotation(before, after))
         return [{ path, before: withTimeOnly(before), after: withTimeOnly(after) }];
       // In a list, the file form has the secret's ID and so shows the change already.
-      return getMarkerTag(before) === '!sealed' && getMarkerTag(after) === '!sealed' && !isInList(steps)
+      return getMarkerTag(before) === '!sealed' &&
+        getMarkerTag(after) === '!sealed' &&
+        !isPathInsideList(steps)
         ? [{ path, before, after }]
         : [];
     },

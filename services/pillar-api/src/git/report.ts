@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
 import {
   type ChangeRow,
-  COLLECTIONS_KEY,
+  COLLECTIONS_PILLAR_PATH,
   type Effects,
   formatFileScope,
   type Plan,
   type PlanOutcome,
-  type ProposalRow,
+  type ProposalChangeRow,
 } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
-import { computeFingerprint } from '../bulk/plan.ts';
-import { isWithheld } from '../effects/tally.ts';
+import { computeRecordFingerprint } from '../bulk/plan.ts';
+import { isBlockedByBrokenReference } from '../effects/tally.ts';
 import { buildChangeRows, buildMoveRow, getChangeOp, limitChangeRows, separateMoves } from './change-rows.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
 
@@ -26,7 +26,7 @@ export function buildPlanReport(
   const { estate, differences, problems, notes } = comparison;
   const count = (op: ChangeRow['op']) =>
     differences.filter((difference) => getChangeOp(difference) === op).length;
-  const changes = differences.map(({ planned }) => stringifyOrdered(computeFingerprint(planned)));
+  const changes = differences.map(({ planned }) => stringifyOrdered(computeRecordFingerprint(planned)));
   const limitedRows = limitChangeRows(differences.flatMap(buildRows));
   return {
     clock: estate.clock.tick,
@@ -67,7 +67,7 @@ function buildPlanOutcome(
   };
 }
 
-function buildRows(difference: FileDifference): ProposalRow[] {
+function buildRows(difference: FileDifference): ProposalChangeRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
   const { kind } = planned;
   const scope = formatFileScope(difference.scope);
@@ -88,7 +88,7 @@ export function computePlanDigest(
 ): string {
   // Leave out the rows that 0.4.0 didn't have, so that its digest still confirms the same plan.
   const valueChanges = (effects?.changes ?? []).filter(
-    (row) => row.path !== COLLECTIONS_KEY && !isWithheld(row),
+    (row) => row.path !== COLLECTIONS_PILLAR_PATH && !isBlockedByBrokenReference(row),
   );
   const rows = valueChanges.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });

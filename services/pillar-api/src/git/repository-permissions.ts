@@ -5,7 +5,7 @@ import {
   type RepositoryTrust,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
-import { CI_PREFIX } from '@colonnade/identity';
+import { CI_USER_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 
@@ -19,7 +19,9 @@ const JOB_PERMISSIONS: Readonly<Record<RepositoryTrust['allow'][number], Permiss
 };
 
 function findTrust({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
-  return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === CI_PREFIX + ci) : undefined;
+  return identity?.kind === 'ci'
+    ? repository?.trusts.find(({ ci }) => sub === CI_USER_PREFIX + ci)
+    : undefined;
 }
 
 export function isTrustedToApply(principal: Principal, repository: RepositoryRecord): boolean {
@@ -64,7 +66,7 @@ export function authorizeApplier(principal: Principal, repository: RepositoryRec
 }
 
 /** Whether any of the repository's CI jobs may apply, and with this permission if one is given. */
-export function canJobsApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
+export function canCiJobsApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
   const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
   return (
     appliers.length > 0 && (permission === undefined || listJobPermissions(appliers).includes(permission))
@@ -84,7 +86,7 @@ function requireOwnPermission(
 ): void {
   if (identity?.kind !== 'ci') requirePermission(access.estateWide, permission);
   if (access.estateWide.has(permission)) return;
-  const command = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${action}`;
+  const command = `colonnade repository trust NAME --ci ${sub.slice(CI_USER_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(
     'forbidden',
     `the repository doesn't exist, or doesn't allow ${sub} to ${action}; an admin can allow it with: ${command}`,

@@ -4,12 +4,12 @@
 import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contracts';
 import type { ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { findDenial } from '../auth/rights.ts';
+import { catchForbiddenError } from '../auth/rights.ts';
 import { toRecordChange } from '../bulk/planned-record.ts';
 import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
-import { canJobsApply, toEditorPrincipal, withPermissions } from './repository-permissions.ts';
+import { canCiJobsApply, toEditorPrincipal, withPermissions } from './repository-permissions.ts';
 import { describeSecretLocation } from './secret-origins.ts';
 
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
@@ -44,7 +44,7 @@ export async function findRequiredPermissions(
     if (pillar === undefined || needs.length >= MAX_LISTED_PERMISSIONS) continue;
     const record = { ...toRecordChange(planned), isRestored: false, deferred: assembly?.move?.step };
     const findDenialFor = (principal: Principal) =>
-      findDenial(() => authorizeRecordChange(deps, principal, 'git', record));
+      catchForbiddenError(() => authorizeRecordChange(deps, principal, 'git', record));
     if ((await findDenialFor(editor)) === undefined) continue;
     const location = describeSecretLocation({ scope, name: pillar.name }, []);
     for (const [permission, explain] of ELEVATED_PERMISSIONS) {
@@ -71,11 +71,11 @@ export function predictApprovals(
   repository: RepositoryRecord | undefined,
   { differences, notes }: Pick<ComparisonContext, 'differences' | 'notes'>,
 ): ProtectionRecord[] {
-  if (!canJobsApply(repository)) return [...protections];
+  if (!canCiJobsApply(repository)) return [...protections];
   const isJob = identity?.kind === 'ci';
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
   const jobNeedsProposal = moves.some(({ waits, step }) =>
-    isJob ? waits : step.sources.length > 0 || !canJobsApply(repository, 'secret:reveal'),
+    isJob ? waits : step.sources.length > 0 || !canCiJobsApply(repository, 'secret:reveal'),
   );
   if (jobNeedsProposal && !isJob && protections.length > 0)
     notes.push('CI cannot finish a move, so its apply would become a proposal that needs one more approval.');

@@ -1,7 +1,7 @@
 // Compares the secrets that a file names with stored ones.
 import { readOutline } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
-import { type Value, type ValueObject, valuesIdentical } from '@colonnade/value';
+import { type Value, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import {
   type FoundMarker,
   findField,
@@ -15,10 +15,10 @@ import {
   parsePath,
   stripGeneratedState,
 } from '@colonnade/value/outline';
-import { matchOutlines } from '../pipeline/checks/secret-placement.ts';
-import { isDifferentCertificate } from '../secrets/outlines/generated-state.ts';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
-import { type FileRecordByKind, isInList } from './file-form.ts';
+import { createPreviousFieldLookup } from '../pipeline/checks/secret-placement.ts';
+import { isDifferentCertificateRecipe } from '../secrets/outlines/generated-state.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
+import { type FileRecordByKind, isPathInsideList } from './file-form.ts';
 
 /** Lists the secret fields and generated values of an outline or a file form. */
 export function listSecretMarkers(outline: Value = null): FoundMarker[] {
@@ -42,7 +42,7 @@ export function getSecretId(marker: ValueObject): string {
 export function keepsGeneratedValue(before: ValueObject, after: ValueObject): boolean {
   const left = getRecipe(before);
   const right = getRecipe(after);
-  return left.type === right.type && left.per === right.per && !isDifferentCertificate(before, after);
+  return left.type === right.type && left.per === right.per && !isDifferentCertificateRecipe(before, after);
 }
 
 /** Whether a marker in a file can stand for a stored one. */
@@ -53,7 +53,7 @@ export function matchesStoredMarker(
   if (stored === undefined) return false;
   if (tag === '!generate')
     return getMarkerTag(stored) === tag && keepsGeneratedValue(stored as ValueObject, marker);
-  return tag === '!secret' ? getMarkerTag(stored) === '!sealed' : valuesIdentical(stored, marker);
+  return tag === '!secret' ? getMarkerTag(stored) === '!sealed' : valuesEqualWithKeyOrder(stored, marker);
 }
 
 /**
@@ -66,11 +66,11 @@ export function findSecretAtSamePath(
   fileMarker: FoundMarker,
 ): ValueObject | undefined {
   if (readOutline(version.value)?.hidden && !hidden) return undefined;
-  const outline = getSecretOutline(version);
-  const isListedRecipe = fileMarker.tag === '!generate' && isInList(fileMarker.path);
+  const outline = getSealedIdOutline(version);
+  const isListedRecipe = fileMarker.tag === '!generate' && isPathInsideList(fileMarker.path);
   const stored = isListedRecipe
     ? getFieldAt(outline, fileMarker.path)
-    : matchOutlines(outline, form)(fileMarker);
+    : createPreviousFieldLookup(outline, form)(fileMarker);
   if (!matchesStoredMarker(fileMarker, stored)) return undefined;
   if (!isListedRecipe) return stored;
   // A recipe has no ID in the file, and a new item must not inherit the password of one that had its position.
@@ -78,7 +78,7 @@ export function findSecretAtSamePath(
     0,
     fileMarker.path.findLastIndex((step) => typeof step === 'number') + 1,
   );
-  const isSameItem = valuesIdentical(
+  const isSameItem = valuesEqualWithKeyOrder(
     stripGeneratedState(getFieldAt(outline, itemPath) ?? null),
     getFieldAt(form, itemPath) ?? null,
   );

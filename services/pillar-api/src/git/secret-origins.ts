@@ -2,7 +2,7 @@
 // under `moved`, a proposal, or the history.
 import { formatFileScope } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
-import { type ValueObject, valuesIdentical } from '@colonnade/value';
+import { type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import {
   describeFieldPath,
   type FoundMarker,
@@ -14,10 +14,10 @@ import {
   listSealedFields,
 } from '@colonnade/value/outline';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import { type ComparisonContext, FieldError, MissingSecret, type SecretOrigin } from './comparison.ts';
 import { isInBaseline } from './drift.ts';
-import { type FileRecordByKind, isInList } from './file-form.ts';
+import { type FileRecordByKind, isPathInsideList } from './file-form.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
 import type { PastSecret } from './past-secrets.ts';
 import {
@@ -74,7 +74,7 @@ export function describeSecretLocation(
 function checkMarker({ tag, marker, path }: FoundMarker): void {
   if (tag === '!secret' && getMarkerContent(marker) !== null)
     throw new FieldError(path, `a file must not hold a secret. ${NEW_SECRET_HINT}`);
-  if (tag === '!secret' && isInList(path))
+  if (tag === '!secret' && isPathInsideList(path))
     throw new FieldError(
       path,
       'in a list, write a secret as !sealed with its ID; "colonnade pull" writes the IDs',
@@ -85,7 +85,7 @@ function checkMarker({ tag, marker, path }: FoundMarker): void {
 
 function findKept(source: PillarRecord | undefined, fileMarker: FoundMarker): SecretOrigin | undefined {
   if (source === undefined) return undefined;
-  const outline = getSecretOutline(source);
+  const outline = getSealedIdOutline(source);
   if (fileMarker.tag === '!sealed')
     return listSealedFields(outline).some(({ id }) => id === getSecretId(fileMarker.marker))
       ? { op: 'keep', at: fileMarker, marker: fileMarker.marker, source }
@@ -105,7 +105,7 @@ function findMoved(
     if (formatFieldPath(fileMarker.path.slice(0, to.length)) !== formatFieldPath(to)) continue;
     const { scope, pillar: source } = owned;
     const sourcePath = formatFieldPath([...from, ...fileMarker.path.slice(to.length)]);
-    const stored = listSecretMarkers(getSecretOutline(source)).find(
+    const stored = listSecretMarkers(getSealedIdOutline(source)).find(
       ({ path, marker }) =>
         matchesStoredMarker(fileMarker, marker) &&
         // List items may be reordered on the way, because they have IDs.
@@ -142,10 +142,10 @@ async function findOffered(
       fileMarker.path,
       `proposal ${proposal} has this secret at another path, or in a hidden pillar; put the line where the proposal has it`,
     );
-  const baseField = getFieldAt(getSecretOutline(base), fileMarker.path) ?? null;
-  const currentField = getFieldAt(getSecretOutline(existing), fileMarker.path) ?? null;
-  const replaces = !isInList(fileMarker.path) && getMarkerTag(currentField) === '!sealed';
-  if (replaces && !valuesIdentical(baseField, currentField))
+  const baseField = getFieldAt(getSealedIdOutline(base), fileMarker.path) ?? null;
+  const currentField = getFieldAt(getSealedIdOutline(existing), fileMarker.path) ?? null;
+  const replaces = !isPathInsideList(fileMarker.path) && getMarkerTag(currentField) === '!sealed';
+  if (replaces && !valuesEqualWithKeyOrder(baseField, currentField))
     throw new FieldError(
       fileMarker.path,
       `the secret was replaced after proposal ${proposal} was made; propose it again`,
@@ -181,8 +181,8 @@ async function planRestore(
   }
   const timestamp = `at ${toIsoTime(removal.updatedAtMs)} (clock ${removal.tick})`;
   const replaces =
-    !isInList(fileMarker.path) &&
-    getMarkerTag(getFieldAt(getSecretOutline(existing), fileMarker.path) ?? null) === '!sealed';
+    !isPathInsideList(fileMarker.path) &&
+    getMarkerTag(getFieldAt(getSealedIdOutline(existing), fileMarker.path) ?? null) === '!sealed';
   const removalText = `${replaces ? 'replaced' : 'removed'} by ${removal.updatedBy} ${timestamp}`;
   if (past.wasApplied) {
     const supplier =

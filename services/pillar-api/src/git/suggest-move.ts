@@ -2,8 +2,8 @@
 import { type FileScope, formatFileScope } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { type FoundMarker, formatFieldPath, formatReference, getMarkerTag } from '@colonnade/value/outline';
-import { getSecretOutline } from '../secrets/sealed-ids.ts';
-import { isInList } from './file-form.ts';
+import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
+import { isPathInsideList } from './file-form.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';
 import { type OwnedEstate, toScopedPillarKey } from './owned-estate.ts';
 import { getFieldAt, getSecretId, listSecretMarkers } from './secret-markers.ts';
@@ -32,14 +32,14 @@ export function createMoveSuggester(
   let added: LocatedSecret[] | undefined;
   // A pillar that already has an entry is compared across its move, so that its secrets don't compete for a match.
   const getStoredOutline = (key: string) =>
-    getSecretOutline((moves.pillars.get(key) ?? estate.pillars.get(key))?.pillar);
+    getSealedIdOutline((moves.pillars.get(key) ?? estate.pillars.get(key))?.pillar);
   const destinations = new Map([...moves.pillars].map(([key, { pillar }]) => [pillar.pid, key]));
   const listLost = () =>
     [...estate.pillars].flatMap(([key, { scope, pillar }]) =>
       findUnmatched(
         scope,
         pillar.name,
-        getSecretOutline(pillar),
+        getSealedIdOutline(pillar),
         fileIndex.pillars.get(destinations.get(pillar.pid) ?? key)?.form,
       ),
     );
@@ -104,7 +104,7 @@ export function createMoveSuggester(
 function findUnmatched(scope: FileScope, name: string, outline: Value, other: Value = null): LocatedSecret[] {
   const ids = new Set(listSecretMarkers(other).map(({ marker }) => getSecretId(marker)));
   const isMatched = ({ tag, marker, path }: FoundMarker) => {
-    if (tag === '!sealed' && isInList(path)) return ids.has(getSecretId(marker));
+    if (tag === '!sealed' && isPathInsideList(path)) return ids.has(getSecretId(marker));
     const otherTag = getMarkerTag(getFieldAt(other, path) ?? null);
     return tag === '!generate' ? otherTag === tag : otherTag === '!secret' || otherTag === '!sealed';
   };

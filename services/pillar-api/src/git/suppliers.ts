@@ -8,14 +8,14 @@ import { listSealedIds } from '../secrets/sealed-ids.ts';
 type Store = Pick<EstateStore, 'listVersions' | 'listProposals' | 'wasApplied'>;
 
 /** Takes a version and the ID of one of its secrets. Returns undefined if no proposal or version names a supplier. */
-export type SupplierFinder = (
+export type SecretSupplierLookup = (
   version: Pick<PillarVersion, 'pid' | 'tick'>,
   id: string,
 ) => Promise<Person | undefined>;
 
 const MAX_VERSIONS_SEARCHED = 200;
 
-export function createSupplierFinder(store: Store): SupplierFinder {
+export function createSecretSupplierLookup(store: Store): SecretSupplierLookup {
   let proposers: Map<string, Person> | undefined;
   return async ({ pid, tick }, id) => {
     proposers ??= await readProposers(store);

@@ -1,7 +1,7 @@
 import type { Bus } from '@colonnade/bus';
-import { computeBacklogAges, type ReaderBacklog } from '@colonnade/bus/check-flows';
+import { computeBacklogAges, type ReaderBacklogAge } from '@colonnade/bus/check-flows';
 import type { ServiceEventBacklog } from '@colonnade/bus/check-streams';
-import type { BusSurvey } from '@colonnade/bus/health-checks';
+import type { BusSnapshot } from '@colonnade/bus/health-checks';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { findSlowestReader } from '../service-events/trim.ts';
 import { estimateEventBytes } from '../service-events/usage.ts';
@@ -19,7 +19,7 @@ const SAMPLES = 16;
  */
 export async function estimateUnhandledBytes(
   bus: Pick<Bus, 'readStream'>,
-  { streams, consumers }: BusSurvey,
+  { streams, consumers }: BusSnapshot,
   inboxes: readonly ReaderPosition[],
 ): Promise<ServiceEventBacklog> {
   const hooks = consumers
@@ -41,7 +41,7 @@ export async function estimateUnhandledBytes(
  */
 export async function sampleBytesAfter(
   bus: Pick<Bus, 'readStream'>,
-  stream: BusSurvey['streams'][number],
+  stream: BusSnapshot['streams'][number],
   seq: number,
   shouldCount: (subject: string) => boolean = () => true,
 ): Promise<number> {
@@ -67,9 +67,9 @@ export async function sampleBytesAfter(
  */
 export function readBacklogs(
   bus: Pick<Bus, 'readStream'>,
-  { streams, consumers }: BusSurvey,
-): Promise<ReaderBacklog[]> {
-  const backlogs = computeBacklogAges(streams, consumers).map(async (backlog): Promise<ReaderBacklog> => {
+  { streams, consumers }: BusSnapshot,
+): Promise<ReaderBacklogAge[]> {
+  const backlogs = computeBacklogAges(streams, consumers).map(async (backlog): Promise<ReaderBacklogAge> => {
     const stream = streams.find(({ name }) => name === backlog.stream);
     const reader = consumers.find(
       (consumer) => consumer.stream === backlog.stream && consumer.name === backlog.name,

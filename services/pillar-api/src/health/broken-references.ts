@@ -22,12 +22,12 @@ import { collectSharedScopes, readEstateDiff } from '../effects/estate-diff.ts';
 import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import type { ReferenceGraph } from '../effects/reference-graph.ts';
-import type { Fleet } from '../effects/simulate-mutations.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import type { CollectionsAndEnvs } from '../effects/simulate-mutations.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 type ReferenceSnapshot = {
   clock: Clock;
-  fleet: Fleet;
+  fleet: CollectionsAndEnvs;
   /** The pillars of `base` and the masters' environments, which can reach every minion. */
   roots: ReadonlyMap<string, readonly Version[]>;
   /** The scopes of the minions with a broken reference. */
@@ -48,7 +48,7 @@ export function createBrokenReferenceCheck(
 ): () => Promise<HealthFinding[]> {
   let last: ReferenceSnapshot | undefined;
   const examine = async (previous: ReferenceSnapshot | undefined): Promise<ReferenceSnapshot> => {
-    const { clock, changed } = await readChanges(store, previous?.clock);
+    const { clock, changed } = await readClockAndChangedKeys(store, previous?.clock);
     const keys =
       changed === 'all' ? undefined : changed.filter((key) => !/^(?:scope:)?task(?:_tpl)?:/u.test(key));
     if (previous !== undefined && keys?.length === 0) return { ...previous, clock };
@@ -103,7 +103,7 @@ function canBreakReferences(
 }
 
 /** Whether every minion with the same memberships as before still has the same scopes. */
-function hasSameScopes(before: Fleet, after: Fleet): boolean {
+function hasSameScopes(before: CollectionsAndEnvs, after: CollectionsAndEnvs): boolean {
   if ([...before.envs].some(([id, envs]) => envs.join() !== (after.envs.get(id) ?? envs).join()))
     return false;
   if (before.collections === after.collections) return true;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BridgeKeyUse } from '@colonnade/contracts';
-import { checkBridgeKeys } from './check-bridge-keys.ts';
+import { checkOutdatedBridgeKeys } from './check-bridge-keys.ts';
 
 /** The vitals of a merger that has seen one request. */
 const buildVitals = (
@@ -12,8 +12,8 @@ const buildVitals = (
 ) => ({
   bridge_keys: [{ master, key_id, state, at_ms }],
 });
-const check = (...vitals: Parameters<typeof checkBridgeKeys>[0]) =>
-  checkBridgeKeys(vitals).map(({ about, problem }) => `${about} ${problem?.urgency}`);
+const check = (...vitals: Parameters<typeof checkOutdatedBridgeKeys>[0]) =>
+  checkOutdatedBridgeKeys(vitals).map(({ about, problem }) => `${about} ${problem?.urgency}`);
 
 test('a problem ends once any merger sees that master use a better key', () => {
   assert.deepEqual(

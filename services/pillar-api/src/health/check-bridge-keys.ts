@@ -25,7 +25,7 @@ export function listBridgeKeyUses(vitals: Mergers): BridgeKeyUse[] {
 }
 
 /** Returns one finding for each master that uses an old or unknown key. */
-export function checkBridgeKeys(vitals: Mergers): HealthFinding[] {
+export function checkOutdatedBridgeKeys(vitals: Mergers): HealthFinding[] {
   const outdated = listBridgeKeyUses(vitals).filter(({ state }) => state !== 'current');
   return outdated
     .filter(({ master }, index) => outdated[index - 1]?.master !== master)

@@ -1,5 +1,5 @@
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   HEALTH_CHECKS,
   type HealthFinding,
   type PartName,
@@ -49,7 +49,7 @@ export function checkUnreadablePaths(
 ): HealthFinding[] {
   return vitals.flatMap(({ service, host, unreadable = [] }) =>
     unreadable.map(({ path, cause }) =>
-      buildUnknownFinding(
+      buildMissingEvidenceFinding(
         `${path} of ${service} on ${host}`,
         `Check that it exists and that ${service} can read it. Cause: ${cause}`,
       ),

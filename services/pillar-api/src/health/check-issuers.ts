@@ -1,15 +1,15 @@
 import {
   describeIssuerFailures,
   type HealthFinding,
-  ISSUER_ADVICE,
-  type IssuerState,
+  type IssuerCheckResult,
+  UNUSABLE_ISSUER_ADVICE,
   type Vitals,
 } from '@colonnade/contracts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'issuers'>;
 
 /** Lists the result of each process's last check of each issuer. */
-export function listIssuerStates(vitals: readonly Process[]): IssuerState[] {
+export function listIssuerStates(vitals: readonly Process[]): IssuerCheckResult[] {
   return vitals.flatMap(({ service, host, issuers = [] }) =>
     issuers.map((state) => ({ ...state, service, host })),
   );
@@ -26,7 +26,7 @@ export function checkIssuers(vitals: readonly Process[]): HealthFinding[] {
       problem: {
         urgency: 'now',
         title: `Sign-in through ${issuer} fails`,
-        detail: `${describeIssuerFailures(states)}. ${ISSUER_ADVICE} Existing sign-ins and API tokens keep working.`,
+        detail: `${describeIssuerFailures(states)}. ${UNUSABLE_ISSUER_ADVICE} Existing sign-ins and API tokens keep working.`,
       },
     }),
   );

@@ -2,7 +2,7 @@ import { buildUnresponsiveFinding, type HealthFinding } from '@colonnade/contrac
 import type { HealthEvidence } from './evidence.ts';
 
 /** Reports that every pillar-api leaves events to another. */
-export function checkApiRoles({ config, vitals, pinged }: HealthEvidence): HealthFinding[] {
+export function checkMissingEventsRole({ config, vitals, pinged }: HealthEvidence): HealthFinding[] {
   const apis = vitals.filter(({ service }) => service === 'pillar-api');
   // A process whose vitals came too late may be the one that delivers.
   const hasAllVitals = apis.length >= Math.max(1, pinged.filter((name) => name === 'pillar-api').length);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkOwnCertificates } from '@colonnade/bus/check-expiry';
-import { checkRotation, checkSourceExpiry } from './check-rotation.ts';
+import { checkSourceCertificateExpiry, checkTlsRotation } from './check-rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {
   const check = (status: 'True' | 'False', reason: string) => {
     const conditions = [{ type: 'Degraded', status, reason, message: 'confirm it', since: '' }];
-    return checkRotation({ name: 'common', conditions }).problem;
+    return checkTlsRotation({ name: 'common', conditions }).problem;
   };
   assert.deepEqual(check('True', 'SourceUnconfirmed'), {
     urgency: 'now',
@@ -24,10 +24,10 @@ test("a source's expiry is judged by the stages that tls-rotator reports", () =>
   const source = { not_after: new Date(inDays(2)).toISOString() };
   const check = (warn: number, urgent: number) => {
     const expiry_stages = [{ name: 'common', warn_at_ms: inDays(warn), urgent_at_ms: inDays(urgent) }];
-    return checkSourceExpiry({ name: 'common', source }, [{ expiry_stages }])[0]?.problem?.urgency;
+    return checkSourceCertificateExpiry({ name: 'common', source }, [{ expiry_stages }])[0]?.problem?.urgency;
   };
   assert.deepEqual([check(0.5, 1), check(-1, 1), check(-2, -1)], [undefined, 'soon', 'now']);
-  assert.equal(checkSourceExpiry({ name: 'common', source }, [])[0]?.problem?.urgency, 'now');
+  assert.equal(checkSourceCertificateExpiry({ name: 'common', source }, [])[0]?.problem?.urgency, 'now');
 });
 
 test("one of the installation's own short-lived certificates is a problem only once its renewal is overdue", () => {
@@ -56,7 +56,7 @@ test('a rotation that has been unfinished for an hour is a warning, unless it is
     return { type, status: 'False', reason, message: '', since } as const;
   };
   const check = (...conditions: ReturnType<typeof buildUnmetCondition>[]) =>
-    checkRotation({ name: 'common', conditions }).problem?.urgency;
+    checkTlsRotation({ name: 'common', conditions }).problem?.urgency;
   assert.equal(check(buildUnmetCondition('Ready', 'RollingOut', 2)), 'soon');
   assert.equal(check(buildUnmetCondition('Ready', 'RollingOut', 0)), undefined);
   assert.equal(check(buildUnmetCondition('Ready', 'Paused', 2)), undefined);

@@ -1,9 +1,9 @@
 import { checkExpiry } from '@colonnade/bus/check-expiry';
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   HEALTH_CHECKS,
   type HealthFinding,
-  type TlsReport,
+  type IngressTlsReport,
   type Vitals,
 } from '@colonnade/contracts';
 import type { HealthEvidence } from './evidence.ts';
@@ -20,20 +20,26 @@ const WARNING_REASONS = new Set([
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 
-export function checkRotations({ tls, vitals }: HealthEvidence): HealthFinding[] {
+export function checkTlsRotations({ tls, vitals }: HealthEvidence): HealthFinding[] {
   const { items = [], leader } = tls ?? {};
   const findings = [
-    ...items.flatMap((report) => checkSourceExpiry(report, vitals)),
-    ...items.map(checkRotation),
+    ...items.flatMap((report) => checkSourceCertificateExpiry(report, vitals)),
+    ...items.map(checkTlsRotation),
   ];
   if (leader !== null) return findings;
   const detail =
     'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
-  return [...findings, buildUnknownFinding('the current state of the rotations', detail, ['tls-rotator'])];
+  return [
+    ...findings,
+    buildMissingEvidenceFinding('the current state of the rotations', detail, ['tls-rotator']),
+  ];
 }
 
 /** Reports a `Degraded` or unfinished IngressTLS. The condition's message names the command to run. */
-export function checkRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): HealthFinding {
+export function checkTlsRotation({
+  name,
+  conditions,
+}: Pick<IngressTlsReport, 'name' | 'conditions'>): HealthFinding {
   const finding = { check: 'rotation', about: name } as const;
   const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
   // Certificate expiration has its own check.
@@ -44,7 +50,7 @@ export function checkRotation({ name, conditions }: Pick<TlsReport, 'name' | 'co
   return { ...finding, problem: { urgency: WARNING_REASONS.has(reason) ? 'soon' : 'now', title, detail } };
 }
 
-function findUnfinished(name: string, conditions: TlsReport['conditions']): HealthFinding['problem'] {
+function findUnfinished(name: string, conditions: IngressTlsReport['conditions']): HealthFinding['problem'] {
   const findUnmet = (conditionType: string) =>
     conditions.find(({ type, status }) => type === conditionType && status === 'False');
   const ready = findUnmet('Ready');
@@ -57,8 +63,11 @@ function findUnfinished(name: string, conditions: TlsReport['conditions']): Heal
 }
 
 /** Checks when a source expires. An older tls-rotator reports no stages, so its certificates count as long-lived. */
-export function checkSourceExpiry(
-  { name, source }: Pick<TlsReport, 'name'> & { source: Pick<TlsReport['source'], 'not_after'> },
+export function checkSourceCertificateExpiry(
+  {
+    name,
+    source,
+  }: Pick<IngressTlsReport, 'name'> & { source: Pick<IngressTlsReport['source'], 'not_after'> },
   vitals: readonly Pick<Vitals, 'expiry_stages'>[],
 ): HealthFinding[] {
   // A source that has never been valid makes its IngressTLS `Degraded`.

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkSaltBoxListeners } from './check-salt-box.ts';
+import { checkExtraSaltBoxListeners } from './check-salt-box.ts';
 
 const buildVitals = (salt_box_subscribers: number) => ({ salt_box_subscribers });
 
 test('reports more subscribers than mergers', () => {
-  const [finding] = checkSaltBoxListeners([buildVitals(3), buildVitals(3), {}]);
+  const [finding] = checkExtraSaltBoxListeners([buildVitals(3), buildVitals(3), {}]);
   assert.match(finding?.problem?.detail ?? '', /3 subscribers but only 2 mergers/u);
 });
 
@@ -15,5 +15,5 @@ test('accepts mergers that have a fault, an outdated count, or no count', () => 
     [buildVitals(3), buildVitals(2)],
     [{}],
   ])
-    assert.deepEqual(checkSaltBoxListeners(vitals), []);
+    assert.deepEqual(checkExtraSaltBoxListeners(vitals), []);
 });

@@ -6,7 +6,9 @@ import {
 } from '@colonnade/contracts';
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
-export function checkSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): HealthFinding[] {
+export function checkSaltBoxRedisFailures(
+  vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[],
+): HealthFinding[] {
   const failing = vitals.filter((report) => report.salt_box_fault !== undefined);
   if (failing[0] === undefined) return [];
   const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
@@ -16,7 +18,7 @@ export function checkSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fa
 }
 
 /** Reports subscribers of Salt.Box's channel that aren't mergers, because a master accepts whichever reply comes first. */
-export function checkSaltBoxListeners(
+export function checkExtraSaltBoxListeners(
   vitals: readonly Pick<Vitals, 'salt_box_fault' | 'salt_box_subscribers'>[],
 ): HealthFinding[] {
   const counts = vitals.flatMap((report) => report.salt_box_subscribers ?? []);

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ConsumerLag, type Exchange, findStalledStreams, type StreamBounds } from '@colonnade/bus';
-import { checkReaders, checkReplicas, checkStreamUsage } from '@colonnade/bus/check-streams';
+import {
+  type ConnectedExchange,
+  type ConsumerLag,
+  findStalledStreams,
+  type StreamBounds,
+} from '@colonnade/bus';
+import { checkAbsentReaders, checkStreamUsage, checkUnreachableReplicas } from '@colonnade/bus/check-streams';
 import type { HealthFinding } from '@colonnade/contracts';
 import { readInboxReaders } from '../subscriptions/readers.ts';
 import { checkBridge } from './check-bridge.ts';
@@ -27,7 +32,7 @@ test('losing Redis is urgent only if every merger reports it', () => {
 test('a reader is a problem when it is absent, but not while it is working', () => {
   const check = (lag: Partial<ConsumerLag>, silent: string[] = []) => {
     const idle = { pending: 0, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
-    return listTitles(checkReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
+    return listTitles(checkAbsentReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
   };
   assert.deepEqual(check({ pending: 10_000, readers: 1 }), []);
   assert.deepEqual(check({ pending: 5 }), ['No audit-sink is writing the audit log']);
@@ -40,11 +45,11 @@ test('does not advise starting a server or a reader on a host that is down', () 
   const idle = { stream: 'AUDIT', pending: 5, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
   const readers = ['file', 'copy'].map((name) => ({ ...idle, name }));
   const placement = ['a', 'b'].map((host) => ({ service: 'audit-sink', host }));
-  const [first, copy] = checkReaders(readers, [], placement, ['a']);
+  const [first, copy] = checkAbsentReaders(readers, [], placement, ['a']);
   assert.equal(first?.problem?.title, 'No audit-sink is writing the first audit log');
   assert.match(String(first?.problem?.detail), /^Its host, a, does not answer/u);
   assert.match(String(copy?.problem?.detail), /^Start the audit-sink with AUDIT_LOG_COPY/u);
-  const [lost, stopped] = checkReplicas('NATS server', [{ behind: ['a', 'b'] }], ['a']);
+  const [lost, stopped] = checkUnreachableReplicas('NATS server', [{ behind: ['a', 'b'] }], ['a']);
   assert.match(String(lost?.problem?.detail), /MongoDB, Redis and Sentinel.*Bring the host back/u);
   assert.match(String(stopped?.problem?.detail), /start the server/u);
 });
@@ -130,7 +135,10 @@ test('while the exchange is missing or unreachable, every event since a subscrip
 
 test('the health report and a rejected publisher both learn why an inbox cannot be read', async () => {
   const inbox = { readUsage: () => Promise.reject(new Error('stream is offline')) };
-  const exchange = { getInbox: () => inbox, listReplicaStatus: async () => [] } as unknown as Exchange;
+  const exchange = {
+    getInbox: () => inbox,
+    listReplicaStatus: async () => [],
+  } as unknown as ConnectedExchange;
   const subscriptions = { ping: async () => {}, getDeliveryDeps: () => ({ exchange }) };
   const deps = {
     store,

@@ -2,9 +2,9 @@ import type { Bus } from '@colonnade/bus';
 import { computeBacklogAges } from '@colonnade/bus/check-flows';
 import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
 import { findLostHosts } from '@colonnade/bus/check-services';
-import type { BusSurvey } from '@colonnade/bus/health-checks';
+import type { BusSnapshot } from '@colonnade/bus/health-checks';
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   buildUnresponsiveFinding,
   type CallContext,
   ColonnadeError,
@@ -14,16 +14,16 @@ import {
 } from '@colonnade/contracts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { ValueGenerator } from '../generated-values/generator.ts';
-import { createMasterSizeCounter } from '../minions/counts.ts';
-import type { StateEvidence } from '../minions/states/evidence.ts';
-import { createSilenceTracker } from '../minions/states/silence.ts';
+import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
+import { createPerMasterMinionCounter } from '../minions/counts.ts';
+import type { StateReliabilityMonitor } from '../minions/states/evidence.ts';
+import { createMasterSilenceTracker } from '../minions/states/silence.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';
-import { fetchHookEvidence } from './hook-problems.ts';
-import { readFleet } from './minion-problems.ts';
-import { expectOptionalServices } from './optional-services.ts';
-import { classifyReportReception } from './report-reception.ts';
+import { fetchHookHealthEvidence } from './hook-problems.ts';
+import { readMinionStateSummary } from './minion-problems.ts';
+import { trackExpectedOptionalServices } from './optional-services.ts';
+import { classifyMasterReportReception } from './report-reception.ts';
 import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-problems.ts';
 
 export type HealthSources = SubscriberCheckDeps & {
@@ -31,10 +31,10 @@ export type HealthSources = SubscriberCheckDeps & {
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
   telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
   references: ReferenceCache;
-  evidence: Pick<StateEvidence, 'gap'>;
+  evidence: Pick<StateReliabilityMonitor, 'gap'>;
   findEmergencies(): Promise<HealthFinding[]>;
   findStuckProtections(): Promise<HealthFinding[]>;
-  generator: Pick<ValueGenerator, 'getLastPass'>;
+  generator: Pick<GeneratedValueScheduler, 'getLastPass'>;
 };
 /** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
 export type GetOrCreate = <T>(create: (sources: HealthSources) => T) => T;
@@ -51,7 +51,7 @@ const OUTAGES: Readonly<Record<string, Pick<HealthFinding, 'part' | 'lacks'>>> =
   'hook-runner': { part: 'hook-runner', lacks: ['hook-runner'] },
   'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
 };
-const NO_SURVEY: BusSurvey = {
+const NO_SURVEY: BusSnapshot = {
   services: [],
   vitals: [],
   vitalsWindowMs: 0,
@@ -75,7 +75,7 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
         ...OUTAGES[subject],
       };
       if (!failures.has(subject))
-        failures.set(subject, subject in OUTAGES ? outage : buildUnknownFinding(subject, detail));
+        failures.set(subject, subject in OUTAGES ? outage : buildMissingEvidenceFinding(subject, detail));
     });
   const survey = await tryRead('NATS', getOrCreate(createCachedSurvey)());
   const { services, vitals, notes, storageFailure } = survey ?? NO_SURVEY;
@@ -88,14 +88,14 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
     tryRead('The store', store.readOutbox(1)),
     tryRead(
       'The store',
-      getOrCreate(createSilenceTracker)(classifyReportReception(survey ?? NO_SURVEY, gap))
-        .then(getOrCreate(createMasterSizeCounter))
-        .then((sizes) => readFleet(store, sizes, gap)),
+      getOrCreate(createMasterSilenceTracker)(classifyMasterReportReception(survey ?? NO_SURVEY, gap))
+        .then(getOrCreate(createPerMasterMinionCounter))
+        .then((sizes) => readMinionStateSummary(store, sizes, gap)),
     ),
     tryRead('The store', examineSubscribers(sources, getOrCreate(createInboxTracker))),
-    tryRead('The store', expectOptionalServices(store, services)),
+    tryRead('The store', trackExpectedOptionalServices(store, services)),
     ifRunning('tls-rotator') && tryRead('tls-rotator', bus.request(tlsStatus, {}, call)),
-    ifRunning('hook-runner') && tryRead('hook-runner', fetchHookEvidence(bus, call)),
+    ifRunning('hook-runner') && tryRead('hook-runner', fetchHookHealthEvidence(bus, call)),
     intactSurvey && tryRead("the readers' oldest messages", readBacklogs(bus, intactSurvey)),
   ]);
   const inboxes = subscribers?.positions ?? [];
@@ -126,7 +126,7 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
   };
 }
 
-export function checkStreamStorage({ storageFailure }: HealthEvidence): HealthFinding[] {
+export function checkUnresponsiveStream({ storageFailure }: HealthEvidence): HealthFinding[] {
   if (storageFailure === undefined) return [];
   const detail = `${storageFailure}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
   return [buildUnresponsiveFinding('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, hooksGenerations, hooksHistory, startCall, type Vitals } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  hooksHistory,
+  hooksListGenerations,
+  startCall,
+  type Vitals,
+} from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -66,7 +72,7 @@ test('a rejected minion is listed once, but has the series of both checks', asyn
   const { listTitles, metrics } = await examine({
     bus: {
       request: async (endpoint: unknown) =>
-        endpoint === hooksGenerations ? { generations } : { events: [] },
+        endpoint === hooksListGenerations ? { generations } : { events: [] },
     },
     store: {
       getMinion: async () => ({}),

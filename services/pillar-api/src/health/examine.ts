@@ -1,5 +1,5 @@
 import { runHealthChecks } from '@colonnade/bus/health-checks';
-import { addUnknownFindings, type CallContext, type HealthFinding } from '@colonnade/contracts';
+import { addMissingEvidenceFindings, type CallContext, type HealthFinding } from '@colonnade/contracts';
 import { ALL_CHECKS } from './all-checks.ts';
 import { collectEvidence, type GetOrCreate, type HealthEvidence, type HealthSources } from './evidence.ts';
 
@@ -19,7 +19,7 @@ export function createHealthExaminer(sources: HealthSources): HealthExaminer {
     const checkFindings = await runHealthChecks(ALL_CHECKS, evidence, (error) =>
       sources.telemetry.jobFailed('measureHealth', error),
     );
-    const findings = addUnknownFindings([...evidence.failures, ...checkFindings], evidence.missing);
+    const findings = addMissingEvidenceFindings([...evidence.failures, ...checkFindings], evidence.missing);
     sources.telemetry.healthChecked(findings);
     const reported = new Set(findings.flatMap(({ check, problem }) => (problem ? check : [])));
     return { ...evidence, findings: findings.filter(({ repeats }) => !repeats || !reported.has(repeats)) };

@@ -5,7 +5,7 @@ import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import type { HealthEvidence } from './evidence.ts';
 
-export const expiredTokenCheck: RunnableHealthCheck<HealthEvidence> = {
+export const expiredTokenUseCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'expired_token',
   needs: ['store'],
   run: async ({ store }) => (await store.listTokens()).filter(isUsedAfterExpiry).map(toFinding),

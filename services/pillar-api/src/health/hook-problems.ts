@@ -7,9 +7,9 @@ import {
   HEALTH_CHECKS,
   type HealthFinding,
   type HookFolder,
-  hooksGenerations,
   hooksHistory,
   hooksList,
+  hooksListGenerations,
   LIMITS,
   pluralize,
   toColonnadeError,
@@ -20,14 +20,14 @@ import {
 import type { z } from 'zod';
 
 type Run = z.output<typeof zHookRunView>;
-type HookEvidence = Awaited<ReturnType<typeof fetchHookEvidence>>;
+type HookEvidence = Awaited<ReturnType<typeof fetchHookHealthEvidence>>;
 
 const MAX_DETAIL_CHARS = 400;
 /** A shell exits with 126 or 127 if it can't execute or find a command. Runs have their exit code only in `reason`. */
 const CANNOT_RUN = /^(?:exit code 12[67]|could not be started)\b/u;
 
 /** @throws ColonnadeError `unavailable` */
-export async function fetchHookEvidence(bus: Pick<Bus, 'request'>, call: CallContext) {
+export async function fetchHookHealthEvidence(bus: Pick<Bus, 'request'>, call: CallContext) {
   const { events } = await bus.request(hooksList, {}, call);
   const eventsWithHooks = events.filter(({ hooks }) => hooks.length > 0);
   const histories = await Promise.all(
@@ -42,7 +42,7 @@ export async function fetchHookEvidence(bus: Pick<Bus, 'request'>, call: CallCon
       });
     }),
   );
-  const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
+  const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;
   return { events, histories, last };
 }
 
@@ -59,7 +59,7 @@ function findBrokenVetoes(hooks: HookFolder['hooks'], runs: readonly Run[]): Run
 }
 
 /** Reports hooks that failed in the past day and have not succeeded since. */
-export function checkHooks({ events, histories }: HookEvidence): HealthFinding[] {
+export function checkFailedHooks({ events, histories }: HookEvidence): HealthFinding[] {
   return [...events.flatMap(checkFolder), ...histories.flatMap(({ runs }) => checkRuns(runs))];
 }
 
@@ -108,7 +108,7 @@ export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */
-export function checkFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): HealthFinding[] {
+export function checkFailedEventHooks(vitals: readonly Pick<Vitals, 'failed_events'>[]): HealthFinding[] {
   const { waiting = 0, given_up: givenUp = 0 } =
     vitals.find((processVitals) => processVitals.failed_events)?.failed_events ?? {};
   const findings: HealthFinding[] = [];

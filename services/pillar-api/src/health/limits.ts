@@ -1,10 +1,10 @@
 import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
-import type { MasterRecord, ServiceRecord } from '@colonnade/estate-store';
+import type { MasterRecord, OutsideServiceRecord } from '@colonnade/estate-store';
 import { isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { iterateRows } from '../estate/estate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { hasExpired, readCredentials } from '../identity/credentials.ts';
+import { hasExpired, readCredentialMetadata } from '../identity/credentials.ts';
 import type { HealthEvidence } from './evidence.ts';
 
 type LimitUsage = { owner: string; unit: string; count: number; limit: number; advice: string };
@@ -49,18 +49,22 @@ function measureMinions(
 async function measureTokens({ store }: HealthEvidence, master: MasterRecord): Promise<LimitUsage[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
-  const count = (await readCredentials(store, master.tokenIds)).filter((token) => !hasExpired(token)).length;
+  const count = (await readCredentialMetadata(store, master.tokenIds)).filter(
+    (token) => !hasExpired(token),
+  ).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
   return [{ owner: `master ${master.id}`, unit: 'tokens', count, limit, advice }];
 }
 
 async function measureEnrollments(
   { store }: HealthEvidence,
-  { id, enrolmentIds }: ServiceRecord,
+  { id, enrolmentIds }: OutsideServiceRecord,
 ): Promise<LimitUsage[]> {
   const limit = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < WARN_SHARE * limit) return [];
-  const valid = (await readCredentials(store, enrolmentIds)).filter((enrollment) => !hasExpired(enrollment));
+  const valid = (await readCredentialMetadata(store, enrolmentIds)).filter(
+    (enrollment) => !hasExpired(enrollment),
+  );
   const [idlest] = valid
     .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
     .sort((a, b) => a.usedAtMs - b.usedAtMs);

@@ -1,4 +1,9 @@
-import { HEALTH_CHECKS, type HealthFinding, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import {
+  HEALTH_CHECKS,
+  type HealthFinding,
+  type MasterRedisAuthRefusal,
+  masterRedisUser,
+} from '@colonnade/contracts';
 import { parseMasterHosts } from '@colonnade/estate-store';
 import { toIsoTime } from '../estate/view-fields.ts';
 import type { HealthEvidence } from './evidence.ts';
@@ -29,7 +34,7 @@ export function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): Health
   });
 }
 
-function toLockoutFinding({ master, kind, at_ms }: RedisRefusal): HealthFinding {
+function toLockoutFinding({ master, kind, at_ms }: MasterRedisAuthRefusal): HealthFinding {
   const user = masterRedisUser(master);
   const { urgency, title, fix } =
     kind === 'password'

@@ -6,7 +6,7 @@ import {
   type LockoutCause,
   REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
-import { type HostReport, type MasterHosts, parseMasterHosts } from '@colonnade/estate-store';
+import { type MasterHostStatus, type MasterHosts, parseMasterHosts } from '@colonnade/estate-store';
 import type { HealthEvidence } from './evidence.ts';
 
 const { recentMs } = HEALTH_CHECKS.master_fault.limits;
@@ -38,7 +38,10 @@ function describeLockout(master: string, { host, cause }: NonNullable<MasterHost
   return `Its host ${host} ${LOCKOUT_MESSAGES[cause].replaceAll('MASTER', master)} This report is unverified, because anyone with the master's Redis password could have sent it.`;
 }
 
-function describeHostProblems(master: string, { host, configFault, causes = [] }: HostReport): string[] {
+function describeHostProblems(
+  master: string,
+  { host, configFault, causes = [] }: MasterHostStatus,
+): string[] {
   if (configFault !== undefined) return [`Fix the configuration of its host ${host}: ${configFault}.`];
   return causes
     .filter(({ cause }) => cause === 'inventory_token')

@@ -1,14 +1,14 @@
 import type { HealthFinding } from '@colonnade/contracts';
 import { parseMasterHosts } from '@colonnade/estate-store';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { findSilentSinceMs } from '../minions/states/silence.ts';
+import { findMasterSilentSinceMs } from '../minions/states/silence.ts';
 import type { HealthEvidence } from './evidence.ts';
 
 const ADVICE =
   'Check that salt-master runs there with the colonnade engine, and look in its log for an error about the Redis password, TLS or bridge_key.';
 
 /** Finds the masters with hosts that used to report and have stopped. */
-export function checkMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+export function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
   return fleet?.masters.flatMap((master, index): HealthFinding[] => {
     const report = fleet.reports[index];
     const { hosts } = parseMasterHosts(report);
@@ -22,7 +22,7 @@ export function checkMasterReports({ fleet }: HealthEvidence): HealthFinding[] |
       const warning = `The master ${master} has sent no report from ${hostList}. ${ADVICE} A retired host is forgotten after a week.`;
       return [{ ...finding, warning }];
     }
-    const receivesPillars = findSilentSinceMs(report, fleet.nowMs) === undefined;
+    const receivesPillars = findMasterSilentSinceMs(report, fleet.nowMs) === undefined;
     const urgency = receivesPillars ? 'soon' : 'now';
     const effect = receivesPillars
       ? 'It still receives pillars, but its minions may not be refreshed'

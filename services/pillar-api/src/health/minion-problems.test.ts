@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { runHealthChecks } from '@colonnade/bus/health-checks';
-import type { MinionFailureKind, RedisRefusal } from '@colonnade/contracts';
+import type { MasterRedisAuthRefusal, MinionFailureKind } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createMasterSizeCounter } from '../minions/counts.ts';
-import type { EvidenceGap } from '../minions/states/evidence.ts';
+import { createPerMasterMinionCounter } from '../minions/counts.ts';
+import type { UnknownStatesReason } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
 import { ALL_CHECKS } from './all-checks.ts';
 import type { HealthEvidence } from './evidence.ts';
 import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';
-import { readFleet } from './minion-problems.ts';
+import { readMinionStateSummary } from './minion-problems.ts';
 
 const HOUR_MS = 3_600_000;
 const FLEET_CHECK_NAMES = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];
@@ -40,11 +40,16 @@ async function start() {
   const examine = async ({
     afterHours = 0,
     silenceHours = 0,
-    gap = undefined as EvidenceGap | undefined,
-    refusals = [] as RedisRefusal[],
+    gap = undefined as UnknownStatesReason | undefined,
+    refusals = [] as MasterRedisAuthRefusal[],
   } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
-    const fleet = await readFleet(store, await createMasterSizeCounter({ store })(), gap, nowMs);
+    const fleet = await readMinionStateSummary(
+      store,
+      await createPerMasterMinionCounter({ store })(),
+      gap,
+      nowMs,
+    );
     const config = { masterSilenceS: silenceHours * 3600 };
     const evidence = {
       store,
@@ -156,7 +161,7 @@ test('a master is locked out only if Redis has refused it since its last pillar'
   await using world = await start();
   const servedAtMs = Date.now();
   await recordMinionEvidence(world.store, { masters: [{ id: 'east', servedAtMs }] });
-  const check = async (kind: RedisRefusal['kind'], afterMs: number, overrides = {}) => {
+  const check = async (kind: MasterRedisAuthRefusal['kind'], afterMs: number, overrides = {}) => {
     const refusals = [{ master: 'east', kind, at_ms: servedAtMs + afterMs }];
     return (await world.examine({ afterHours: 1, refusals, ...overrides })).said;
   };

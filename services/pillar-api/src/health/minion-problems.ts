@@ -11,13 +11,13 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, MinionStateFilter, MinionStateRow } from '@colonnade/estate-store';
 import { toIsoTime } from '../estate/view-fields.ts';
-import type { MasterSizes } from '../minions/counts.ts';
-import type { EvidenceGap } from '../minions/states/evidence.ts';
+import type { MinionCountsByMaster } from '../minions/counts.ts';
+import type { UnknownStatesReason } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
-import { findSilentSinceMs } from '../minions/states/silence.ts';
+import { findMasterSilentSinceMs } from '../minions/states/silence.ts';
 import { toDisplayState } from '../minions/states/view.ts';
 
-type Fleet = Awaited<ReturnType<typeof readFleet>>;
+type Fleet = Awaited<ReturnType<typeof readMinionStateSummary>>;
 
 /** How many minions are affected, and the first few of them. */
 type Sample = { count: number; rows: readonly MinionStateRow[] };
@@ -30,10 +30,10 @@ const MAX_LISTED_MINIONS = 5;
 const MAX_DETAIL_CHARS = 3000;
 
 /** Counts the minions in each state, from indexes alone. @throws ColonnadeError `unavailable` */
-export async function readFleet(
+export async function readMinionStateSummary(
   store: EstateStore,
-  { clock, counts: sizes }: MasterSizes,
-  gap: EvidenceGap | undefined,
+  { clock, counts: sizes }: MinionCountsByMaster,
+  gap: UnknownStatesReason | undefined,
   nowMs = Date.now(),
 ) {
   const { incarnation, tick } = clock;
@@ -44,7 +44,9 @@ export async function readFleet(
     store.getMasterReports(incarnation, masters),
     countStates(store, incarnation, total, gap !== undefined),
   ]);
-  for (const master of masters.filter((_, index) => findSilentSinceMs(reports[index], nowMs) !== undefined)) {
+  for (const master of masters.filter(
+    (_, index) => findMasterSilentSinceMs(reports[index], nowMs) !== undefined,
+  )) {
     const count = await store.countMinionStates(incarnation, { state: 'current', master });
     const unconfirmedCount = Math.min(count, states.current);
     states.current -= unconfirmedCount;
@@ -96,7 +98,7 @@ async function readSample(
   };
 }
 
-export async function checkRejectedMinions(fleet: Fleet): Promise<HealthFinding[]> {
+export async function checkRejectedMinionPolicies(fleet: Fleet): Promise<HealthFinding[]> {
   const sample = await fleet.sample({ isRejected: true });
   const { count, rows } = sample;
   if (rows.length === 0) return [];
@@ -173,14 +175,14 @@ function describeSample(
 }
 
 /** Other checks report a hook-runner that is down and a generation that failed. */
-export function checkStateGap(gap: EvidenceGap | undefined): HealthFinding[] {
+export function checkUnknownMinionStates(gap: UnknownStatesReason | undefined): HealthFinding[] {
   const detail = explainGap(gap);
   if (detail === undefined) return [];
   const problem = { urgency: 'soon', title: 'The states of minions are unknown', detail } as const;
   return [{ check: 'minion_states', about: 'minions', problem }];
 }
 
-function explainGap(gap: EvidenceGap | undefined): string | undefined {
+function explainGap(gap: UnknownStatesReason | undefined): string | undefined {
   if (gap?.kind === 'nats')
     return `NATS refuses their reports, so failed merges go unnoticed too. Load this release's colonnade.conf with "nats-server --signal reload", or run "colonnade deploy apply". No restart is needed.`;
   if (gap?.kind === 'role')

@@ -15,7 +15,10 @@ const toLeaseName = (service: string) => `expect-${service}`;
  * Remembers the optional services that are running, and lists all that are expected.
  * @throws ColonnadeError `unavailable`
  */
-export async function expectOptionalServices(store: Store, running: RunningServices): Promise<string[]> {
+export async function trackExpectedOptionalServices(
+  store: Store,
+  running: RunningServices,
+): Promise<string[]> {
   const expected: string[] = [];
   for (const service of OPTIONAL_SERVICES) {
     const isKnown = ((await store.getLease(toLeaseName(service)))?.expiresAtMs ?? 0) > Date.now();

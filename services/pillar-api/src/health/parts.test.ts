@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { checkFlows } from '@colonnade/bus/check-flows';
 import { buildUnresponsiveFinding, type FlowName } from '@colonnade/contracts';
 import type { HealthExamination } from './examine.ts';
-import { describeParts } from './parts.ts';
+import { computePartStates } from './parts.ts';
 
 test('without NATS and the store, only the process that responds counts as working', () => {
-  const parts = describeParts({
+  const parts = computePartStates({
     findings: [
       { ...buildUnresponsiveFinding('NATS', 'No NATS', ''), part: 'nats' },
       { ...buildUnresponsiveFinding('The store', 'No store', ''), part: 'store' },
@@ -51,7 +51,7 @@ test('the audit webhook works only once it has accepted a record, which an older
       consumers: [{ stream: 'AUDIT', name: 'webhook', handledSeq: 9 }],
       vitals: [{ service: 'audit-sink', host: 'a', webhook_records }],
     };
-    const parts = describeParts({ findings: [], survey, config: {} } as unknown as HealthExamination);
+    const parts = computePartStates({ findings: [], survey, config: {} } as unknown as HealthExamination);
     const { state, note, count } = parts.find(({ name }) => name === 'audit-webhook') ?? assert.fail();
     return [state, note ?? count];
   };

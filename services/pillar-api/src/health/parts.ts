@@ -1,4 +1,4 @@
-import type { BusSurvey } from '@colonnade/bus/health-checks';
+import type { BusSnapshot } from '@colonnade/bus/health-checks';
 import { AUDIT_STREAM, type HealthFinding, type HealthPart, type PartName } from '@colonnade/contracts';
 import type { HealthExamination } from './examine.ts';
 
@@ -11,7 +11,7 @@ const NO_STORE = unknownState('The store is unreachable.');
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 
 /** Gives each part a state, from its problems and from the evidence that it works. */
-export function describeParts(examination: HealthExamination): HealthPart[] {
+export function computePartStates(examination: HealthExamination): HealthPart[] {
   const { survey, fleet } = examination;
   const redis = observeRedis(survey);
   const evidence: Record<PartName, PartEvidence> = {
@@ -67,7 +67,10 @@ function observeService(service: PartName, { survey, findings, optional }: Healt
     : { state: 'working', count };
 }
 
-function getActivityCount(service: PartName, { services, vitals, consumers }: BusSurvey): number | undefined {
+function getActivityCount(
+  service: PartName,
+  { services, vitals, consumers }: BusSnapshot,
+): number | undefined {
   if (service === 'tls-rotator') return undefined;
   if (service === 'crypto-kms')
     return sum(services.filter(({ name }) => name === service).map((instance) => instance.requests));
@@ -83,14 +86,14 @@ function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined
   return counts.every((count) => count !== undefined) ? sum(counts) : undefined;
 }
 
-function observeNats(survey: BusSurvey | undefined): PartEvidence {
+function observeNats(survey: BusSnapshot | undefined): PartEvidence {
   if (survey === undefined) return { state: 'down' };
   if (survey.storageFailure !== undefined) return NO_STREAMS;
   return { state: 'working', count: sum(survey.streams.map(({ lastSeq }) => lastSeq)) };
 }
 
 /** Only the mergers talk to Redis, so their reports are the only evidence. */
-function observeRedis(survey: BusSurvey | undefined): PartEvidence {
+function observeRedis(survey: BusSnapshot | undefined): PartEvidence {
   const mergers = survey?.vitals.filter(({ service }) => service === 'pillar-merger') ?? [];
   if (mergers.length === 0) return unknownState('Only pillar-merger can see Redis, and it sent no report.');
   const isWorking = mergers.some(
@@ -115,7 +118,7 @@ function observeMasters({ fleet }: HealthExamination, redis: PartEvidence): Part
     : unknownState('Their requests may not reach pillar-merger.');
 }
 
-function observeBackend(backend: 'file' | 'webhook', survey: BusSurvey | undefined): PartEvidence {
+function observeBackend(backend: 'file' | 'webhook', survey: BusSnapshot | undefined): PartEvidence {
   if (survey === undefined) return NO_NATS;
   if (survey.storageFailure !== undefined) return NO_STREAMS;
   const reader = survey.consumers.find(({ stream, name }) => stream === AUDIT_STREAM && name === backend);

@@ -8,7 +8,7 @@ import { describeMinionLimitFix } from './limits.ts';
 const { failingMs, recentMs, pastMs } = HEALTH_CHECKS.unregistered.limits;
 const MAX_LISTED_CAUSES = 5;
 
-export const refusedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
+export const refusedUnregisteredMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'unregistered',
   part: 'masters',
   needs: ['store'],

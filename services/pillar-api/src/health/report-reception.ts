@@ -1,12 +1,12 @@
-import type { BusSurvey } from '@colonnade/bus/health-checks';
-import type { EvidenceGap } from '../minions/states/evidence.ts';
-import type { ReportReception } from '../minions/states/silence.ts';
+import type { BusSnapshot } from '@colonnade/bus/health-checks';
+import type { UnknownStatesReason } from '../minions/states/evidence.ts';
+import type { MasterReportReception } from '../minions/states/silence.ts';
 
 /** Works out whether a master's report would reach the store right now. */
-export function classifyReportReception(
-  { services, vitals }: BusSurvey,
-  gap: EvidenceGap | undefined,
-): ReportReception {
+export function classifyMasterReportReception(
+  { services, vitals }: BusSnapshot,
+  gap: UnknownStatesReason | undefined,
+): MasterReportReception {
   // A process that was too slow to describe itself seems to have no abilities.
   const hasOlder = services.some(
     ({ name, description, abilities }) =>

@@ -1,11 +1,11 @@
-import { listMembers } from '@colonnade/bus/check-members';
+import { listDatabaseMembers } from '@colonnade/bus/check-members';
 import { getCheckKind, type HealthReport, LIMITS, listHealthProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { listBridgeKeyUses } from './check-bridge-keys.ts';
 import { listIssuerStates } from './check-issuers.ts';
 import type { HealthExamination } from './examine.ts';
-import { describeParts } from './parts.ts';
+import { computePartStates } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function buildHealthReport(
@@ -33,7 +33,7 @@ export function buildHealthReport(
     ...(warnings.length > 0 && { warnings }),
     ...(reportedFindings.length > 0 && { findings: reportedFindings }),
     ...(fleet && { minions: fleet.counts }),
-    parts: describeParts({ ...examination, findings: visible }),
+    parts: computePartStates({ ...examination, findings: visible }),
     ...(tls && { rotations: tls.items }),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
@@ -43,7 +43,7 @@ export function buildHealthReport(
         ...(hook_runner && { role: hook_runner.role }),
       }))
       .sort((a, b) => a.host.localeCompare(b.host) || a.service.localeCompare(b.service)),
-    members: listMembers(vitals),
+    members: listDatabaseMembers(vitals),
     issuers: listIssuerStates(vitals),
     bridge_keys: listBridgeKeyUses(vitals),
     streams: streams.map(({ name, messages, bytes, maxBytes }) => ({

@@ -1,5 +1,11 @@
 // Finds the minions that a stop of an export applies to, whether or not they have asked for a pillar yet.
-import { collectionEnv, isStopName, MERGE_OPTIONS_PILLAR, minionEnv, parseEnv } from '@colonnade/contracts';
+import {
+  collectionEnv,
+  isExportStopPillarName,
+  MERGE_OPTIONS_PILLAR,
+  minionEnv,
+  parseEnv,
+} from '@colonnade/contracts';
 import {
   type ChangeKey,
   type Clock,
@@ -15,28 +21,32 @@ import {
   describeStop,
   isHiddenKey,
   isStopActive,
-  listStops,
+  listStopReferences,
   mergeScopes,
   resolveScopes,
-  toLayeredKeys,
+  toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { coalesceCalls } from '@colonnade/service-kit';
 import { batchKeys } from '../effects/key-batches.ts';
 import { memoizeByCollections } from '../estate/collection-index.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { findMastersWithStops } from '../minions/unplaced.ts';
+import { findMastersWithExportStops } from '../minions/unplaced.ts';
 
 /** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
-export type StoppedMinion = { minion: string; reason: string; isPartial: boolean };
+export type ExportStoppedMinion = { minion: string; reason: string; isPartial: boolean };
 type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
 
 /** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
-export function createStoppedMinionFinder({ store }: { store: EstateStore }): () => Promise<StoppedMinion[]> {
-  let last: { clock: Clock; sharedStops: SharedStops; stopped: StoppedMinion[] } | undefined;
+export function createExportStoppedMinionFinder({
+  store,
+}: {
+  store: EstateStore;
+}): () => Promise<ExportStoppedMinion[]> {
+  let last: { clock: Clock; sharedStops: SharedStops; stopped: ExportStoppedMinion[] } | undefined;
   return coalesceCalls(async () => {
-    if (findMastersWithStops(await store.listCollections()).length === 0) return [];
-    const { clock, changed } = await readChanges(store, last?.clock);
+    if (findMastersWithExportStops(await store.listCollections()).length === 0) return [];
+    const { clock, changed } = await readClockAndChangedKeys(store, last?.clock);
     await using view = await store.openView();
     const keys = changed === 'all' ? undefined : changed.map(toMinionKey);
     const sharedStops =
@@ -67,8 +77,8 @@ async function readSharedStops(view: EstateView) {
     (
       await Array.fromAsync(batchKeys(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...filter }))
     ).flat();
-  const stops = (await pick({ isSecret: true })).filter(({ name }) => isStopName(name));
-  const required = stops.flatMap(listStops).flatMap(({ keys }) => keys[1] ?? []);
+  const stops = (await pick({ isSecret: true })).filter(({ name }) => isExportStopPillarName(name));
+  const required = stops.flatMap(listStopReferences).flatMap(({ keys }) => keys[1] ?? []);
   const names = [...new Set([MERGE_OPTIONS_PILLAR, ...stops.map(({ name }) => name), ...required])];
   const pillars = await pick({ name: names });
   const parents = collections.flatMap(({ id, parentId }) => (parentId ? [id, parentId] : []));
@@ -82,22 +92,23 @@ async function findStopped(
   view: EstateView,
   { names, shared }: SharedStops,
   keys: readonly string[],
-): Promise<StoppedMinion[]> {
+): Promise<ExportStoppedMinion[]> {
   const minions = [...(await view.pickMinions(keys)).values()].filter((minion) => minion !== undefined);
   const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
   const ownPillars = groupByScope(await view.pickPillars({ pillarenv, name: names }));
   const tree = getTree(await view.listCollections());
   return minions.flatMap((minion) => {
     const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
-    const mergedKeys = toLayeredKeys(
+    const mergedKeys = toLayeredPillarKeys(
       mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
     );
     return mergedKeys.flatMap((key) => {
-      const isStop = isStopName(key.name) && key.layers.every((layer) => listStops(layer).length > 0);
+      const isStop =
+        isExportStopPillarName(key.name) && key.layers.every((layer) => listStopReferences(layer).length > 0);
       if (!isStop) return [];
       return key.layers
         .slice(-1)
-        .flatMap(listStops)
+        .flatMap(listStopReferences)
         .filter((stop) =>
           isStopActive(stop, (name) => mergedKeys.find((candidate) => candidate.name === name)),
         )

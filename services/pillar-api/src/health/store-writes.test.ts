@@ -5,17 +5,17 @@ import { checkFlowStates } from '@colonnade/bus/check-flows';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';
+import { createFlowHealthRegistry, type MetricFactory } from '../../../../packages/service-kit/src/flow.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
-import { watchWrites } from './store-writes.ts';
+import { withWriteHealthTracking } from './store-writes.ts';
 
 test('a locked store is urgent whoever writes to it, until a write succeeds', async () => {
   await using dir = await tempDir('store-writes');
   const path = `${dir.path}/estate.sqlite`;
   let nowMs = 0;
-  const meters = { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as Meters;
-  const flows = createFlows(meters, () => nowMs);
-  await using store = watchWrites(await openSqliteStore({ path, busyTimeoutMs: 10 }), flows);
+  const meters = { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as MetricFactory;
+  const flows = createFlowHealthRegistry(meters, () => nowMs);
+  await using store = withWriteHealthTracking(await openSqliteStore({ path, busyTimeoutMs: 10 }), flows);
   const record = { id: 'east', envs: [], tokenIds: [], onUnknownMinion: 'refuse' as const };
   const create = () =>
     store.write({
@@ -59,15 +59,15 @@ for (const [description, overrides] of Object.entries({
   'a lease that SQLite refuses': { acquireLease() {} },
 }))
   test(`${description} does not clear failed transactions`, async () => {
-    const flows = createFlows(
-      { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as Meters,
+    const flows = createFlowHealthRegistry(
+      { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as MetricFactory,
       () => 0,
     );
     let isFull = true;
     const write = async () => {
       if (isFull) throw new ColonnadeError('unavailable', 'the disk is full');
     };
-    const store = watchWrites({ write, ...overrides } as unknown as EstateStore, flows);
+    const store = withWriteHealthTracking({ write, ...overrides } as unknown as EstateStore, flows);
     await assert.rejects(store.write({} as never));
     await store.acquireLease('job', 'me', 1000);
     if ('recordTokenUse' in overrides) await store.recordTokenUse('id', 1);

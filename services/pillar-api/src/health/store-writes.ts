@@ -9,7 +9,7 @@ const NEXT_WRITE_MS = 30_000;
  * Returns the store with its writes recorded in a flow. A store that is locked or full still answers reads and pings,
  * so only its writes show the outage.
  */
-export function watchWrites(store: EstateStore, metrics: Pick<Metrics, 'flow'>): EstateStore {
+export function withWriteHealthTracking(store: EstateStore, metrics: Pick<Metrics, 'flow'>): EstateStore {
   const flow = metrics.flow('store');
   const isSqlite = store.canStoreEvidence === undefined;
   /** After a transaction fails, only another transaction counts as a recovery until this time. */

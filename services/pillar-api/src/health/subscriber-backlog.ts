@@ -1,6 +1,6 @@
 import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { getStreamCapacityAdvice, parseEventSubject, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import { matchesService } from '../subscriptions/readers.ts';
+import { hasPatternForService } from '../subscriptions/readers.ts';
 import { sampleBytesAfter } from './backlogs.ts';
 import type { HealthEvidence } from './evidence.ts';
 
@@ -23,7 +23,7 @@ export const subscriberBacklogCheck: RunnableHealthCheck<HealthEvidence> = {
       .map(async ({ subscriber, handledUntil }) => {
         if (subscriber === undefined) return [];
         const isKept = (subject: string) =>
-          matchesService(subscriber.wants.events, parseEventSubject(subject).service ?? '');
+          hasPatternForService(subscriber.wants.events, parseEventSubject(subject).service ?? '');
         const share = (await sampleBytesAfter(bus, stream, handledUntil(), isKept)) / stream.maxBytes;
         return share < WARNING_RATIO
           ? []

@@ -1,10 +1,10 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
 import { checkFlowStates } from '@colonnade/bus/check-flows';
-import { checkReplicas } from '@colonnade/bus/check-streams';
+import { checkUnreachableReplicas } from '@colonnade/bus/check-streams';
 import {
-  buildUnknownFinding,
+  buildMissingEvidenceFinding,
   buildUnresponsiveFinding,
-  describeUsage,
+  formatPercentFull,
   HEALTH_CHECKS,
   type HealthFinding,
   LIMITS,
@@ -12,8 +12,8 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
-import { ADD_EXCHANGE_ADVICE, type Subscriptions } from '../subscriptions/exchange.ts';
-import { readProgress } from '../subscriptions/position.ts';
+import { ADD_EXCHANGE_ADVICE, type ExchangeGateway } from '../subscriptions/exchange.ts';
+import { readInboxProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
 import type { ReaderPosition } from './backlogs.ts';
@@ -21,7 +21,7 @@ import { checkWebhookDelivery } from './check-webhook.ts';
 
 export type SubscriberCheckDeps = {
   store: EstateStore;
-  subscriptions: Pick<Subscriptions, 'ping' | 'getDeliveryDeps'>;
+  subscriptions: Pick<ExchangeGateway, 'ping' | 'getDeliveryDeps'>;
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
@@ -75,9 +75,12 @@ export async function examineSubscribers(
   const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
   const replicaFindings = await exchange.listReplicaStatus().then(
-    (streams) => checkReplicas('exchange server', streams),
+    (streams) => checkUnreachableReplicas('exchange server', streams),
     (error: Error) => [
-      buildUnknownFinding("the exchange's streams", `${error.message}. Check the log of the exchange.`),
+      buildMissingEvidenceFinding(
+        "the exchange's streams",
+        `${error.message}. Check the log of the exchange.`,
+      ),
     ],
   );
   return {
@@ -128,7 +131,7 @@ async function examineInbox(
   const backlogFindings = checkFlowStates([
     { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
   ]);
-  const { position } = await readProgress(inbox, subscriber, usage.incarnation);
+  const { position } = await readInboxProgress(inbox, subscriber, usage.incarnation);
   const readerPosition = {
     subscriber,
     reader: `the inbox of ${service}`,
@@ -153,7 +156,7 @@ function checkInboxUsage(
   const used = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
   const problem = {
     urgency: used === 1 ? 'now' : 'soon',
-    title: `The inbox of ${about} is ${used === 1 ? 'full' : describeUsage(used)}`,
+    title: `The inbox of ${about} is ${used === 1 ? 'full' : formatPercentFull(used)}`,
     detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
   } as const;
   return {

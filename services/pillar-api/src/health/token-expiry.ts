@@ -2,7 +2,7 @@ import { checkExpiry } from '@colonnade/bus/check-expiry';
 import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
-import { recordCredential } from '../identity/credentials.ts';
+import { recordCredentialMetadata } from '../identity/credentials.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { HealthEvidence } from './evidence.ts';
 
@@ -57,7 +57,7 @@ export async function checkMasterTokenExpiry({
     findings.push(checkExpiry('master_token', `${id} of the master ${master}`, ends_at_ms));
     // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
     if (usedAtMs !== undefined)
-      void recordCredential(store, telemetry, {
+      void recordCredentialMetadata(store, telemetry, {
         master,
         id,
         kind: 'token',

@@ -2,7 +2,7 @@ import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { parseMasterHosts } from '@colonnade/estate-store';
 import type { HealthEvidence } from './evidence.ts';
 
-export const unlistedKeysCheck: RunnableHealthCheck<HealthEvidence> = {
+export const emptySaltKeyListCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'salt_keys',
   part: 'masters',
   warnsWhen: "a master whose minions have received pillars has no accepted Salt keys, or can't read them",

@@ -6,7 +6,7 @@ import type { HealthEvidence } from './evidence.ts';
 
 const OVERDUE_MS = 3_600_000;
 
-export const unreadRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
+export const ignoredPillarRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'refreshes',
   part: 'masters',
   needs: ['hook-runner'],

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { fc } from '@colonnade/test-support/property';
-import { parseValue, type Value, valuesIdentical } from '@colonnade/value';
+import { parseValue, type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { diffValues } from './diff.ts';
 
 const diff = (before: string, after: string) => diffValues(parseValue(before), parseValue(after));
@@ -57,7 +57,7 @@ test('truncates a diff that would be too long', () => {
 test('there is a change exactly when the values differ', () => {
   fc.assert(
     fc.property(arbitraryValue(), arbitraryValue(), (a, b) => {
-      assert.equal(diffValues(a, b).changes.length > 0, !valuesIdentical(a, b));
+      assert.equal(diffValues(a, b).changes.length > 0, !valuesEqualWithKeyOrder(a, b));
       assert.deepEqual(diffValues(a, a).changes, []);
     }),
   );

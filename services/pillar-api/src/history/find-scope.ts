@@ -1,10 +1,10 @@
-import { ColonnadeError, collectionEnv, missingRecordOptions, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, collectionEnv, missingRecordErrorOptions, parseEnv } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 type Store = Pick<EstateStore, 'readScopePage' | 'getCollection' | 'getMinion' | 'getTask' | 'listMasters'>;
 
 /** Adds the owner to `collection:ID`. Any other scope is returned unchanged. */
-export async function completeScope(
+export async function addOwnerToCollectionScope(
   store: Pick<Store, 'getCollection'>,
   requestedScope: string,
 ): Promise<string> {
@@ -21,13 +21,13 @@ export async function findScope(store: Store, requestedScope: string): Promise<s
   // Pillars adopted from Salt.Box may really be stored under `collection:ID`.
   const firstPage = { pids: undefined, at: 0, after: undefined, limit: 1 };
   if ((await store.readScopePage(requestedScope, firstPage)).marks.length > 0) return requestedScope;
-  const pillarenv = await completeScope(store, requestedScope);
+  const pillarenv = await addOwnerToCollectionScope(store, requestedScope);
   if (await scopeExists(store, pillarenv)) return pillarenv;
   const hint = 'give base, collection:ID, or the pillarenv of a current or deleted pillar';
   throw new ColonnadeError(
     'not_found',
     `pillarenv: no such scope; ${hint}`,
-    missingRecordOptions('scope', 'pillarenv'),
+    missingRecordErrorOptions('scope', 'pillarenv'),
   );
 }
 

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { Clock, EstateStore, HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
-import { planScope, resolveTick, type ScopePlan } from './scope-plan.ts';
+import { planScopeRestore, resolveTick, type ScopeRestorePlan } from './scope-plan.ts';
 
 /**
  * A scope is restored in parts, one per request. All deletions come first, because they free up names, followed by the
@@ -20,7 +20,7 @@ export type RestorePartStart = {
 export type RestorePartPlan = {
   clock: Clock;
   at: number;
-  plan: ScopePlan;
+  plan: ScopeRestorePlan;
   /** All versions that were read, so that a smaller plan can be made from them. */
   marks: readonly VersionMetadata[];
   /** Undefined if this is the last part. */
@@ -108,11 +108,11 @@ function takeUpTo(
   at: number,
   phase: RestorePartStart['phase'],
   marks: readonly VersionMetadata[],
-): { plan: ScopePlan; marks: readonly VersionMetadata[]; isComplete: boolean } {
+): { plan: ScopeRestorePlan; marks: readonly VersionMetadata[]; isComplete: boolean } {
   const plan = emptyPlan();
   const takenMarks: VersionMetadata[] = [];
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
-    const pillarPlan = filterByPhase(phase, planScope(pillarenv, at, versions));
+    const pillarPlan = filterByPhase(phase, planScopeRestore(pillarenv, at, versions));
     if (countChanges(plan) + countChanges(pillarPlan) > limit)
       return { plan, marks: takenMarks, isComplete: false };
     appendPlan(plan, pillarPlan);
@@ -121,21 +121,21 @@ function takeUpTo(
   return { plan, marks: takenMarks, isComplete: true };
 }
 
-function filterByPhase(phase: RestorePartStart['phase'], plan: ScopePlan): ScopePlan {
+function filterByPhase(phase: RestorePartStart['phase'], plan: ScopeRestorePlan): ScopeRestorePlan {
   return phase === 'delete'
     ? { ...emptyPlan(), delete: plan.delete, conflicts: plan.conflicts }
     : { ...plan, delete: [], conflicts: [] };
 }
 
-function emptyPlan(): ScopePlan {
+function emptyPlan(): ScopeRestorePlan {
   return { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
 }
 
-function countChanges(plan: ScopePlan): number {
+function countChanges(plan: ScopeRestorePlan): number {
   return plan.create.length + plan.update.length + plan.delete.length + plan.conflicts.length;
 }
 
-function appendPlan(target: ScopePlan, plan: ScopePlan): void {
+function appendPlan(target: ScopeRestorePlan, plan: ScopeRestorePlan): void {
   target.create.push(...plan.create);
   target.update.push(...plan.update);
   target.delete.push(...plan.delete);

@@ -7,10 +7,10 @@ import {
   type zScopeRestore,
 } from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store';
-import { toCanonicalBytes, valuesIdentical } from '@colonnade/value';
+import { toCanonicalBytes, valuesEqualWithKeyOrder } from '@colonnade/value';
 import type { z } from 'zod';
 import { decodeCursor, encodeCursor } from '../http/pagination.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 import {
   formatPartStart,
@@ -20,21 +20,21 @@ import {
   type RestorePartStart,
   resolveRestoreTick,
 } from './restore-parts.ts';
-import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
+import { planScopeRestore, type ScopeRestoreConflict, type ScopeRestorePlan } from './scope-plan.ts';
 
 /** `current` is the latest version, which for a deleted pillar is the deletion. */
-export type ScopeChange = { past: PillarVersion; current: PillarVersion };
+export type ScopeRestoreChange = { past: PillarVersion; current: PillarVersion };
 
-export type ScopeChanges = {
-  create: readonly ScopeChange[];
-  update: readonly ScopeChange[];
+export type ScopeRestoreChanges = {
+  create: readonly ScopeRestoreChange[];
+  update: readonly ScopeRestoreChange[];
   remove: readonly PillarVersion[];
   unchanged: number;
-  conflicts: readonly ScopeConflict[];
+  conflicts: readonly ScopeRestoreConflict[];
 };
 
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange' | 'getVersion' | 'findPillar'>;
-type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: CallContext };
+type Deps = { store: Store; kms: Pick<KmsClient, 'check'>; call: CallContext };
 
 /** One part of the changes that restore a scope. */
 export type RestorePart = {
@@ -42,7 +42,7 @@ export type RestorePart = {
   at: number;
   /** The clock of the first preview. Undefined in the first part. */
   since: number | undefined;
-  changes: ScopeChanges;
+  changes: ScopeRestoreChanges;
   /** The cursor for the next part, or null if this is the last. */
   next: string | null;
 };
@@ -82,7 +82,7 @@ export async function loadRestorePart(
   return { clock, at, since: start.since, changes, next: encodeCursor(nextStart) };
 }
 
-type ResolvedChanges = ScopeChanges & { same: readonly ScopeChange[] };
+type ResolvedChanges = ScopeRestoreChanges & { same: readonly ScopeRestoreChange[] };
 
 /**
  * Keeps up to `maxBytes` bytes of values, but at least one value. If the part was cut short, `last` is the last pid kept.
@@ -92,7 +92,7 @@ function truncateChanges(
   pillarenv: string,
   { at, marks }: RestorePartPlan,
   { same, ...changes }: ResolvedChanges,
-): { changes: ScopeChanges; last: string | undefined } {
+): { changes: ScopeRestoreChanges; last: string | undefined } {
   const sorted = [...changes.create, ...changes.update].sort((a, b) => (a.past.pid < b.past.pid ? -1 : 1));
   let bytes = 0;
   const overflowIndex = sorted.findIndex(({ past }, i) => {
@@ -102,7 +102,7 @@ function truncateChanges(
   const last = sorted[overflowIndex - 1]?.past.pid;
   if (last === undefined) return { changes, last };
   const isKept = ({ pid }: { pid: string }) => pid <= last;
-  const { unchanged } = planScope(pillarenv, at, marks.filter(isKept));
+  const { unchanged } = planScopeRestore(pillarenv, at, marks.filter(isKept));
   return {
     changes: {
       ...changes,
@@ -121,20 +121,21 @@ function truncateChanges(
  * Compares each pillar's past and current values. Unchanged pillars are dropped, and a secret that can no longer be
  * decrypted becomes a conflict.
  */
-async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChanges> {
+async function resolveChanges(deps: Deps, plan: ScopeRestorePlan): Promise<ResolvedChanges> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
-  const readPairs = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
+  const readPairs = async (marks: ScopeRestorePlan['update']): Promise<ScopeRestoreChange[]> => {
     const past = await read(marks.map((mark) => mark.past));
     const current = await read(marks.map((mark) => mark.current));
     return past.map((version, i) => ({ past: version, current: current[i] as PillarVersion }));
   };
   const updates = await readPairs(plan.update);
   const creations = await readPairs(plan.create);
-  const keepsSecrecy = ({ past, current }: ScopeChange) => isWholeSecret(past) === isWholeSecret(current);
+  const keepsSecrecy = ({ past, current }: ScopeRestoreChange) =>
+    isWholeSecret(past) === isWholeSecret(current);
   const secrecyConflicts = [...updates, ...creations].filter((change) => !keepsSecrecy(change));
   const update = updates.filter(keepsSecrecy);
-  const isSame = ({ past, current }: ScopeChange) =>
-    past.name === current.name && valuesIdentical(past.value, current.value);
+  const isSame = ({ past, current }: ScopeRestoreChange) =>
+    past.name === current.name && valuesEqualWithKeyOrder(past.value, current.value);
   const differing = update.filter((change) => !isSame(change));
   const same = update.filter(isSame);
   const create = creations.filter(keepsSecrecy);
@@ -147,7 +148,7 @@ async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChan
   const undecryptablePids = new Set(
     secrets.filter((_, i) => undecryptableIndexes.has(i)).map(({ pid }) => pid),
   );
-  const isDecryptable = ({ past }: ScopeChange) => !undecryptablePids.has(past.pid);
+  const isDecryptable = ({ past }: ScopeRestoreChange) => !undecryptablePids.has(past.pid);
   const sealed = secrets.filter(({ pid }) => undecryptablePids.has(pid));
   return {
     create: create.filter(isDecryptable),
@@ -167,15 +168,15 @@ async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChan
  * Orders the writes so that each name is free when it is needed. A pillar that must give up a name goes first, even if
  * it belongs to a later part.
  */
-export async function orderScopeChanges(
+export async function orderScopeRestoreChanges(
   deps: Deps,
   target: { pillarenv: string; at: number },
-  changes: ScopeChanges,
-): Promise<ScopeChange[]> {
+  changes: ScopeRestoreChanges,
+): Promise<ScopeRestoreChange[]> {
   const waiting = new Map([...changes.update, ...changes.create].map((change) => [change.past.pid, change]));
   const seen = new Set([...waiting.keys(), ...changes.remove.map(({ pid }) => pid)]);
-  const ordered: ScopeChange[] = [];
-  const addInOrder = async (change: ScopeChange): Promise<void> => {
+  const ordered: ScopeRestoreChange[] = [];
+  const addInOrder = async (change: ScopeRestoreChange): Promise<void> => {
     const { past, current } = change;
     waiting.delete(past.pid);
     if (seen.size > MAX_TRANSACTION_PILLARS) throw createTooManySwapsError();
@@ -207,10 +208,10 @@ async function findPillarChange(
   deps: Deps,
   { pillarenv, at }: { pillarenv: string; at: number },
   pid: string,
-): Promise<ScopeChange | undefined> {
+): Promise<ScopeRestoreChange | undefined> {
   const page = { pids: [pid], at, after: undefined, limit: 1 };
   const { marks } = await deps.store.readScopePage(pillarenv, page);
-  const { update } = planScope(pillarenv, at, marks);
+  const { update } = planScopeRestore(pillarenv, at, marks);
   const emptyPlan = { create: [], delete: [], unchanged: 0, conflicts: [] };
   return (await resolveChanges(deps, { ...emptyPlan, update })).update[0];
 }
@@ -235,7 +236,7 @@ async function readVersions(
 }
 
 /** @throws ColonnadeError `conflict`, naming the first pillar that cannot be restored */
-export function assertNoConflicts({ conflicts }: ScopeChanges): void {
+export function assertNoConflicts({ conflicts }: ScopeRestoreChanges): void {
   const [first] = conflicts;
   if (first === undefined) return;
   const reason = `${formatQuantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;

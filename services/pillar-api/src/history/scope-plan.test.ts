@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { VersionMetadata } from '@colonnade/estate-store';
-import { planScope, resolveTick } from './scope-plan.ts';
+import { planScopeRestore, resolveTick } from './scope-plan.ts';
 
 type Draft = Partial<VersionMetadata> & Pick<VersionMetadata, 'op' | 'tick'>;
 const buildHistory = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
@@ -18,7 +18,7 @@ const buildHistory = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
   }));
 
 const summarizePlan = (tick: number, ...marks: VersionMetadata[][]) => {
-  const plan = planScope('base', tick, marks.flat());
+  const plan = planScopeRestore('base', tick, marks.flat());
   return {
     create: plan.create.map(({ past, current }) => [past.pid, past.tick, current.tick]),
     update: plan.update.map(({ past, current }) => [past.pid, past.tick, current.tick]),

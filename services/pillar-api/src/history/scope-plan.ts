@@ -1,16 +1,20 @@
-import { ColonnadeError, type SCOPE_CONFLICTS } from '@colonnade/contracts';
+import { ColonnadeError, type SCOPE_RESTORE_CONFLICT_REASONS } from '@colonnade/contracts';
 import type { HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
-import { isGeneratedName } from '@colonnade/value/outline';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
 
-export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_CONFLICTS)[number] };
+export type ScopeRestoreConflict = {
+  pid: string;
+  name: string;
+  reason: (typeof SCOPE_RESTORE_CONFLICT_REASONS)[number];
+};
 
-export type ScopePlan = {
+export type ScopeRestorePlan = {
   /** Pillars that have since been deleted. `now` marks the deletion. */
   create: { past: VersionMetadata; current: VersionMetadata }[];
   update: { past: VersionMetadata; current: VersionMetadata }[];
   delete: VersionMetadata[];
   unchanged: number;
-  conflicts: ScopeConflict[];
+  conflicts: ScopeRestoreConflict[];
 };
 
 /**
@@ -45,8 +49,12 @@ export function resolveTick(
 }
 
 /** Plans from version metadata alone, so it cannot tell yet whether values differ. */
-export function planScope(pillarenv: string, tick: number, marks: readonly VersionMetadata[]): ScopePlan {
-  const plan: ScopePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
+export function planScopeRestore(
+  pillarenv: string,
+  tick: number,
+  marks: readonly VersionMetadata[],
+): ScopeRestorePlan {
+  const plan: ScopeRestorePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
     planPillar(plan, pillarenv, tick, versions);
   }
@@ -55,7 +63,7 @@ export function planScope(pillarenv: string, tick: number, marks: readonly Versi
 
 /** @param versions the versions of one pillar, oldest first */
 function planPillar(
-  plan: ScopePlan,
+  plan: ScopeRestorePlan,
   pillarenv: string,
   tick: number,
   versions: readonly VersionMetadata[],
@@ -64,12 +72,12 @@ function planPillar(
   const current = versions.at(-1);
   if (first === undefined || current === undefined) return;
   // Only Colonnade writes a minion's own generated values.
-  if (current.isSecret && isGeneratedName(current.name)) return;
+  if (current.isSecret && isGeneratedPillarName(current.name)) return;
   const past = versions.findLast((version) => version.tick <= tick);
   const isInScope = (version: VersionMetadata) => version.op !== 'delete' && version.pillarenv === pillarenv;
   const isElsewhere = (version: VersionMetadata) =>
     version.op !== 'delete' && version.pillarenv !== pillarenv;
-  const addConflict = (reason: ScopeConflict['reason']) => {
+  const addConflict = (reason: ScopeRestoreConflict['reason']) => {
     plan.conflicts.push({ pid: current.pid, name: (past ?? current).name, reason });
   };
   if (past === undefined && first.op !== 'create') {

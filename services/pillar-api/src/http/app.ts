@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import type { AuditPlugin } from '@colonnade/audit';
 import {
-  AUDIT_EMERGENCY,
-  AUDIT_PROPOSAL,
   BULK_MEDIA_TYPES,
   type CallContext,
   ColonnadeError,
+  EMERGENCY_ANNOTATION,
   type ErrorCode,
   HOST_KEY_PATTERN,
   LIMITS,
-  type OperationScope,
+  type OperationPermissionScope,
   type Permission,
+  PROPOSAL_ANNOTATION,
   startCall,
   type WriteOutcome,
   zProposalView,
@@ -19,7 +19,7 @@ import type { OpsRoute } from '@colonnade/service-kit';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify';
 import {
-  type Authenticator,
+  type AuthenticationDeps,
   authenticate,
   authenticateCookie,
   type Principal,
@@ -31,7 +31,7 @@ import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { initAuditAnnotations } from './audit.ts';
-import { isJsonBody, parseBody } from './body.ts';
+import { isUncompressedUtf8Body, parseBody } from './body.ts';
 import {
   createUnroutedHandler,
   enforceBodyTimeouts,
@@ -39,11 +39,11 @@ import {
   rejectMalformedRequest,
   requireHost,
 } from './connection.ts';
-import { withParser } from './custom-parser.ts';
+import { registerRouteWithParser } from './custom-parser.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { getHostRateKey } from './host-rate-keys.ts';
-import { createNoRouteError, createWrongRoleError, rejectIfEmptyId } from './no-route.ts';
-import { addOutcome } from './outcome.ts';
+import { createEventsOnlyServerError, createNoRouteError, rejectIfEmptyId } from './no-route.ts';
+import { addWriteOutcomeToResponse } from './outcome.ts';
 import { fromHttpError, HTTP_PROBLEMS, writeProblem } from './problem.ts';
 import { enforceRateLimit } from './rate-limit.ts';
 import { type OnRefused, runRefusalHandler } from './refusal.ts';
@@ -68,7 +68,7 @@ declare module 'fastify' {
     /** If no permission is set, every caller is denied. */
     permission?: Permission | 'anonymous';
     /** If no scope is set, the caller needs the permission for the whole estate. */
-    scope?: OperationScope;
+    scope?: OperationPermissionScope;
     /** The media types accepted for a streamed body. */
     accepts?: readonly string[] | undefined;
     rates?: RateLimiter | undefined;
@@ -78,7 +78,7 @@ declare module 'fastify' {
 }
 
 export type AppOptions = {
-  authenticator: Authenticator;
+  authenticator: AuthenticationDeps;
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
@@ -121,7 +121,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   const toNoRouteError = (request: FastifyRequest, reply: FastifyReply) =>
     createNoRouteError(
       app,
-      unrouted.getReason(request) ?? (options.isForEvents ? createWrongRoleError() : undefined),
+      unrouted.getReason(request) ?? (options.isForEvents ? createEventsOnlyServerError() : undefined),
       request,
       reply,
     );
@@ -138,7 +138,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   });
   for (const route of options.routes) {
     if ('runOpen' in route) registerOpenRoute(app, route);
-    else withParser(app, route.parse, (scope) => registerRoute(scope, route));
+    else registerRouteWithParser(app, route.parse, (scope) => registerRoute(scope, route));
   }
   for (const route of options.opsRoutes) registerOpsRoute(app, route, options.metricsAnonymous);
   return app;
@@ -179,7 +179,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
     reply.header('x-content-type-options', 'nosniff');
     // A kept-alive connection would delay the shutdown until the client closes it.
     if (closing) reply.header('connection', 'close');
-    return addOutcome(request, reply, payload);
+    return addWriteOutcomeToResponse(request, reply, payload);
   });
   app.addHook('onResponse', async (request, reply) => {
     const { method, id, routeOptions, startedMs } = request;
@@ -212,7 +212,7 @@ function acceptJsonOnly(app: FastifyInstance): void {
     async (request: FastifyRequest, body: Buffer) => {
       const { 'content-type': type, 'content-encoding': encoding } = request.headers;
       if (request.routeOptions.config.onRefused !== undefined) request.unparsedBody = body;
-      if (!isJsonBody(type, encoding)) {
+      if (!isUncompressedUtf8Body(type, encoding)) {
         throw new ColonnadeError(
           'unsupported_media_type',
           'the body must be application/json in UTF-8, not compressed',
@@ -294,7 +294,7 @@ function registerRoute(
       const response = await collectAnnotations(annotations, () =>
         collectAuditChanges(operation, request.audit?.changed, handle),
       );
-      const emergency = annotations[AUDIT_EMERGENCY] && annotations[AUDIT_PROPOSAL];
+      const emergency = annotations[EMERGENCY_ANNOTATION] && annotations[PROPOSAL_ANNOTATION];
       if (emergency) reply.header('colonnade-emergency', emergency);
       return response;
     },

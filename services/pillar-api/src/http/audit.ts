@@ -4,21 +4,21 @@ import {
   type AuditPlugin,
   type AuditRecorder,
   type AuditTelemetry,
-  buildPillarRef,
+  buildPillarObjectRef,
   createAuditPlugin,
   getEventRefFromBody,
   getExplainRefFromBody,
   getPillarRefFromBody,
 } from '@colonnade/audit';
 import {
-  AUDIT_CAUSE,
-  AUDIT_DRY_RUN,
-  AUDIT_PROPOSAL,
-  AUDIT_RESULT,
   buildIdentityAnnotations,
+  DRY_RUN_ANNOTATION,
+  ERROR_REASON_ANNOTATION,
   minionEnv,
   type ObjectRef,
   type PillarCreate,
+  PROPOSAL_ANNOTATION,
+  RESULT_ANNOTATION,
   zPlainEnv,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -113,7 +113,7 @@ async function locatePillar(
   const pillar = await store.getPillar(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);
-  return buildPillarRef(pillar, ref.subresource);
+  return buildPillarObjectRef(pillar, ref.subresource);
 }
 
 /**
@@ -142,12 +142,12 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
       'colonnade/decision': denied ? 'forbid' : 'allow',
       ...buildIdentityAnnotations(request.principal ?? {}),
       ...annotationsByRequest.get(request),
-      ...(reply.statusCode === 202 && annotationsByRequest.get(request)?.[AUDIT_PROPOSAL]
-        ? { [AUDIT_RESULT]: 'proposed' }
+      ...(reply.statusCode === 202 && annotationsByRequest.get(request)?.[PROPOSAL_ANNOTATION]
+        ? { [RESULT_ANNOTATION]: 'proposed' }
         : {}),
       ...buildScopeAnnotations(pillarenvs.get(request) ?? getCreatedEnv(request, reply)).annotations,
-      ...(request.problemReason === undefined ? {} : { [AUDIT_CAUSE]: request.problemReason }),
-      ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
+      ...(request.problemReason === undefined ? {} : { [ERROR_REASON_ANNOTATION]: request.problemReason }),
+      ...(isDryRun(request, reply) ? { [DRY_RUN_ANNOTATION]: 'true' } : {}),
       ...(isForced(request) ? { 'colonnade/forced': 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed
         ? { 'colonnade/aborted': 'true' }

@@ -55,7 +55,10 @@ export function decodeInput<S extends z.ZodType>(schema: S, tree: unknown): z.ou
 }
 
 /** Whether a JSON body is uncompressed and its charset is UTF-8 or unspecified. */
-export function isJsonBody(contentType: string | undefined, contentEncoding: string | undefined): boolean {
+export function isUncompressedUtf8Body(
+  contentType: string | undefined,
+  contentEncoding: string | undefined,
+): boolean {
   const charset = /;\s*charset\s*=\s*"?([^";\s]+)/iu.exec(contentType ?? '')?.[1];
   if (charset !== undefined && !/^utf-?8$/iu.test(charset)) return false;
   return contentEncoding === undefined || contentEncoding === 'identity';

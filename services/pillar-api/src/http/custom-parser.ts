@@ -5,7 +5,7 @@ import type { Route } from './route.ts';
  * Registers a route. A route with its own parser gets a separate Fastify scope, so that all other routes accept only
  * JSON.
  */
-export function withParser(
+export function registerRouteWithParser(
   app: FastifyInstance,
   parse: Route['parse'],
   register: (scope: FastifyInstance) => void,

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type { EstateStore, SavedResponseDraft, WriteResult } from '@colonnade/estate-store';
+import type { EstateStore, SavedResponseDraft, WriteBatchResult } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { HandlerInput } from './route.ts';
 
 type IdempotentRequest = Pick<
@@ -11,7 +11,7 @@ type IdempotentRequest = Pick<
 >;
 
 /** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
-type IdempotentWrite = { result: WriteResult; replayData: Value };
+type IdempotentWrite = { result: WriteBatchResult; replayData: Value };
 /** Builds the idempotency row for the write's transaction, or returns undefined if the request has no key. */
 type BuildReplayRow = (replayData: Value) => SavedResponseDraft | undefined;
 
@@ -19,7 +19,7 @@ type BuildReplayRow = (replayData: Value) => SavedResponseDraft | undefined;
  * Runs a request at most once per principal, route and Idempotency-Key. The idempotency row is written in the same
  * transaction as the change, so neither can exist without the other.
  */
-export type Idempotency = {
+export type IdempotentRequestRunner = {
   once<A extends object>(
     request: IdempotentRequest,
     route: string,
@@ -28,10 +28,10 @@ export type Idempotency = {
   ): Promise<A & { replayed: boolean }>;
 };
 
-export function createIdempotency(
+export function createIdempotentRequestRunner(
   store: Pick<EstateStore, 'findSavedResponse'>,
-  kms: Pick<Kms, 'mac'>,
-): Idempotency {
+  kms: Pick<KmsClient, 'mac'>,
+): IdempotentRequestRunner {
   const inFlight = new Set<string>();
   return {
     async once(request, route, write, buildResponse) {

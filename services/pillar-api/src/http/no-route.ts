@@ -27,7 +27,7 @@ export function createNoRouteError(
   return new ColonnadeError('method_not_allowed', `this path accepts only ${allowed.join(', ')}`);
 }
 
-export function createWrongRoleError(): ColonnadeError {
+export function createEventsOnlyServerError(): ColonnadeError {
   return new ColonnadeError(
     'not_found',
     'this pillar-api has API_ROLE=events, so it serves only POST /events, /events/next and /events/ack: send other requests to one with another role',

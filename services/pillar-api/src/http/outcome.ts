@@ -7,7 +7,7 @@ const PREFERS_OUTCOME = /(?:^|,)\s*outcome\s*(?:[,;]|$)/iu;
 const OMITS_AFFECTED = /(?:^|,)\s*outcome\s*;\s*affected=omit\s*(?:[,;]|$)/iu;
 
 /** Returns nothing unless the operation has an outcome and the request asks for it. */
-export function collectOutcome(
+export function buildWriteOutcomeOptions(
   operation: Operation,
   request: FastifyRequest,
 ): Pick<Actor, 'onOutcome' | 'omitsAffected'> {
@@ -22,7 +22,11 @@ export function collectOutcome(
 }
 
 /** Call this after the audit record is complete, because that reads the response by the operation's own schema. */
-export function addOutcome({ outcome }: FastifyRequest, reply: FastifyReply, payload: unknown): unknown {
+export function addWriteOutcomeToResponse(
+  { outcome }: FastifyRequest,
+  reply: FastifyReply,
+  payload: unknown,
+): unknown {
   if (outcome === undefined || reply.statusCode >= 300) return payload;
   const field = `"outcome":${encodeOrdered(zWriteOutcome, outcome)}`;
   reply.header('preference-applied', 'outcome');

@@ -1,4 +1,4 @@
-import { ColonnadeError, missingRecordOptions, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type ScopeTarget } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
@@ -53,7 +53,7 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
   const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
     const record = await read(params);
     if (record === undefined)
-      throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordOptions(noun));
+      throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordErrorOptions(noun));
     if (target !== undefined) await requirePermissionOn(principal, permission, target(record));
     return record;
   };

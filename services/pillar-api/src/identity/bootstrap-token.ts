@@ -4,9 +4,9 @@ import { BOOTSTRAP_SUB, ColonnadeError, parseApiTokenId, startCall } from '@colo
 import type { EstateStore } from '@colonnade/estate-store';
 import { readPrivateText } from '@colonnade/service-kit';
 import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { isRetiredToken } from './retired-token.ts';
+import { isRetiredBootstrapToken } from './retired-token.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
@@ -24,7 +24,11 @@ const KMS_TIMEOUT_MS = 5000;
 export async function registerFirstAdmin(deps: Deps): Promise<void> {
   if (deps.file === undefined) return;
   const nowMs = Date.now();
-  if ((await deps.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetiredToken(token)))
+  if (
+    (await deps.store.listTokens()).some(
+      (token) => isLiveAdmin(token, nowMs) || isRetiredBootstrapToken(token),
+    )
+  )
     return;
   await register(deps, readToken(deps.file));
 }
@@ -37,7 +41,7 @@ export async function registerFirstAdmin(deps: Deps): Promise<void> {
  * @throws ColonnadeError if crypto-kms, the store or the audit stream does not respond
  */
 export async function registerNewAdmin(
-  deps: Deps & { kms: Pick<Kms, 'hasBootstrap'>; auditor: Auditor },
+  deps: Deps & { kms: Pick<KmsClient, 'hasBootstrap'>; auditor: Auditor },
 ): Promise<boolean> {
   const bootstrapToken = deps.file === undefined ? undefined : findToken(deps.file);
   if (bootstrapToken === undefined || (await deps.store.getToken(bootstrapToken.id)) !== undefined)

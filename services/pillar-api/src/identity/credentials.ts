@@ -4,21 +4,24 @@
 import { type CallContext, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { readClock, recordMinionEvidence } from '../minions/states/record.ts';
 import type { Telemetry } from '../telemetry.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'recordMinionEvidence' | 'getCredentials'>;
 type CredentialNote = NonNullable<MinionEvidence['credentials']>[number];
-export type Credential = Omit<CredentialNote, 'master' | 'service'>;
+export type CredentialMetadata = Omit<CredentialNote, 'master' | 'service'>;
 
 /** A use is stored at most this often. */
 const USE_RECORD_INTERVAL_MS = 300_000;
 
-export const hasExpired = ({ expiresAtMs }: Credential): boolean =>
+export const hasExpired = ({ expiresAtMs }: CredentialMetadata): boolean =>
   expiresAtMs !== undefined && expiresAtMs < Date.now();
 
-export async function readCredentials(store: Store, ids: readonly string[]): Promise<Credential[]> {
+export async function readCredentialMetadata(
+  store: Store,
+  ids: readonly string[],
+): Promise<CredentialMetadata[]> {
   const notes = await store.getCredentials((await readClock(store)).incarnation, ids);
   return ids.map((id, index) => ({ ...notes[index], id }));
 }
@@ -30,12 +33,12 @@ export async function readCredentials(store: Store, ids: readonly string[]): Pro
  */
 export async function revokeExpiredCredentials(
   store: Store,
-  kms: Kms,
+  kms: KmsClient,
   { principal, call }: { principal: Principal; call: CallContext },
   ids: readonly string[],
   nowMs: number,
 ): Promise<string[]> {
-  const revoke = async ({ id }: Credential) => {
+  const revoke = async ({ id }: CredentialMetadata) => {
     try {
       await kms.revokeUnlessEnrolled(principal, id, call);
       return [id];
@@ -45,21 +48,21 @@ export async function revokeExpiredCredentials(
       throw error;
     }
   };
-  const expired = (await readCredentials(store, ids)).filter(
+  const expired = (await readCredentialMetadata(store, ids)).filter(
     ({ expiresAtMs = nowMs }) => expiresAtMs < nowMs,
   );
   return (await Promise.all(expired.map(revoke))).flat();
 }
 
 /** Stores a new credential or its use. A failure is only logged, because the credential works without the note. */
-export async function recordCredential(
+export async function recordCredentialMetadata(
   store: Store,
   telemetry: Pick<Telemetry, 'jobFailed'>,
   credential: CredentialNote,
 ): Promise<void> {
   const { id, usedAtMs = 0 } = credential;
   try {
-    const [existing] = await readCredentials(store, [id]);
+    const [existing] = await readCredentialMetadata(store, [id]);
     if (existing?.usedAtMs !== undefined && Math.abs(usedAtMs - existing.usedAtMs) < USE_RECORD_INTERVAL_MS)
       return;
     await recordMinionEvidence(store, { credentials: [credential] });

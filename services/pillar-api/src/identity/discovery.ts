@@ -1,12 +1,12 @@
 import { JWKS_CLIENT_CACHE_S, toColonnadeError } from '@colonnade/contracts';
-import type { KeySet } from '@colonnade/identity';
+import type { KmsPublicKeyCache } from '@colonnade/identity';
 import type { OpsResponse, OpsRoute } from '@colonnade/service-kit';
 
 /**
  * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token, because they serve verifiers that know only
  * the issuer's URL.
  */
-export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
+export function discoveryRoutes(keys: KmsPublicKeyCache): readonly OpsRoute[] {
   return [
     {
       path: '/.well-known/openid-configuration',

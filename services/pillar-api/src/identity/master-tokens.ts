@@ -1,8 +1,8 @@
-import { type CallContext, ColonnadeError, restartCall, type zMasterToken } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, withNewDeadline, type zMasterToken } from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 
 /** The default is a full year, because only an admin can renew a master's token. */
 const DEFAULT_LIFETIME_S = 365 * 86_400;
@@ -10,7 +10,7 @@ const CLEANUP_BUDGET_MS = 2000;
 
 /** Asks crypto-kms to issue a token for a master, using the admin's grant. */
 export async function issueMasterToken(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
   master: string,
   lifetimeS: number | undefined,
@@ -23,7 +23,7 @@ export async function issueMasterToken(
 
 /** Waits for the write that makes a new token valid, and tries to revoke the token if that write fails. */
 export async function revokeIfWriteFails<T>(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
   jti: string,
   call: CallContext,
@@ -33,7 +33,7 @@ export async function revokeIfWriteFails<T>(
     return await pendingWrite;
   } catch (error) {
     // A failed revocation is harmless: the token was never shown, and no record lists it.
-    await kms.revokeIdentity(principal, jti, restartCall(CLEANUP_BUDGET_MS, call)).catch(() => {});
+    await kms.revokeIdentity(principal, jti, withNewDeadline(CLEANUP_BUDGET_MS, call)).catch(() => {});
     throw error;
   }
 }

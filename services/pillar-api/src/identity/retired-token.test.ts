@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import { type Authenticator, authenticate } from '../auth/authenticate.ts';
+import { type AuthenticationDeps, authenticate } from '../auth/authenticate.ts';
 import { registerFirstAdmin } from './bootstrap-token.ts';
 import { retireBootstrapTokens } from './retired-token.ts';
 
@@ -26,7 +26,7 @@ test('a bootstrap token that another process has registered is refused after the
   const token = `col_revived0_${'a'.repeat(43)}`;
   await writeFile(file, token, { mode: 0o600 });
   await registerFirstAdmin({ store, file, telemetry: { bootstrapped() {} } });
-  const workloads = { authenticate: async () => undefined } as unknown as Authenticator['workloads'];
+  const workloads = { authenticate: async () => undefined } as unknown as AuthenticationDeps['workloads'];
   const authenticateToken = (isBootstrapRetired: boolean) =>
     authenticate(
       { store, oidc: undefined, workloads, recordUse() {}, isBootstrapRetired },

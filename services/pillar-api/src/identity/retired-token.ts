@@ -15,7 +15,7 @@ const RETIREMENT_MARKER_ID = 'retired.bootstrap';
 const isBootstrapToken = (token: ApiTokenRecord) =>
   token.sub === BOOTSTRAP_SUB && !isSignIn(token) && !isRevocation(token);
 
-export const isRetiredToken = (token: ApiTokenRecord): boolean =>
+export const isRetiredBootstrapToken = (token: ApiTokenRecord): boolean =>
   isBootstrapToken(token) && token.hash === '';
 
 /**
@@ -43,7 +43,7 @@ export async function retireBootstrapTokens(
       // Another process on the same store got there first.
       if (!(error instanceof ColonnadeError && error.code === 'already_exists')) throw error;
     });
-  const ids = tokens.filter((token) => !isRetiredToken(token)).map(({ id }) => id);
+  const ids = tokens.filter((token) => !isRetiredBootstrapToken(token)).map(({ id }) => id);
   for (const id of ids) await put(id, undefined);
   return ids;
 }

@@ -2,7 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { getReaderRights, type LoggedClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
+import {
+  getKmsRightsForRoles,
+  type LoggedClaims,
+  type SignInTokens,
+  type SignInVerifier,
+} from '@colonnade/identity';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import {
   deriveGrantKeyHex,
@@ -14,9 +19,9 @@ import {
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 
-export type SignInDeps = { estate: Estate; kms: Kms };
+export type SignInDeps = { estate: Estate; kms: KmsClient };
 type NewSignIn = { token: string; record: TokenDraft };
 
 /** The maximum number of expired token records that one write removes. */
@@ -30,8 +35,8 @@ const randomId = () => randomBytes(16).toString('hex');
  * @throws ColonnadeError if the check or crypto-kms fails
  */
 export async function signIn(
-  { estate, kms, checkSignIn }: SignInDeps & { checkSignIn: SignInCheck },
-  proof: SignInProof,
+  { estate, kms, checkSignIn }: SignInDeps & { checkSignIn: SignInVerifier },
+  proof: SignInTokens,
   rule: string | null,
   call: CallContext,
   seenClaims?: LoggedClaims,
@@ -86,7 +91,7 @@ export async function tradeToken(
       createdAtMs + LIMITS.tradedSignInMs,
     ),
   });
-  if (getReaderRights(parent).length > 0)
+  if (getKmsRightsForRoles(parent).length > 0)
     await kms.tradeToken(
       principal,
       { token_id: newSignIn.record.id, grant_key_hex: deriveGrantKeyHex(newSignIn.token) },
@@ -121,15 +126,15 @@ export async function endSignIns(
     (token) => ({ kind: 'token.put', expect: undefined, record: expireToken(token) }) as const,
   );
   await estate.write({ by: principal.sub, mutations, events: [] });
-  await forgetSignIns(kms, principal, signIns, call);
+  await removeSignInsFromKms(kms, principal, signIns, call);
 }
 
 /**
  * Removes sign-ins from crypto-kms once they have ended in the store.
  * @throws ColonnadeError if crypto-kms fails
  */
-export async function forgetSignIns(
-  kms: Kms,
+export async function removeSignInsFromKms(
+  kms: KmsClient,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
   call: CallContext,
@@ -140,7 +145,7 @@ export async function forgetSignIns(
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
   // The caller's own sign-in comes last, because it signs the grants.
   const ownSignIn = signIns.find(({ id }) => id === principal.signIn?.id);
-  const rights = getReaderRights({ roles: principal.roles, scopedRoles: [] });
+  const rights = getKmsRightsForRoles({ roles: principal.roles, scopedRoles: [] });
   if (ownSignIn !== undefined && (ownSignIn.identity !== undefined || rights.length > 0))
     await kms.deleteReader(principal, ownSignIn.id, call);
 }

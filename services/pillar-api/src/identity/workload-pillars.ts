@@ -1,22 +1,27 @@
 import {
   type CallContext,
   ColonnadeError,
+  type DecryptContext,
   getSealedPart,
   LIMITS,
   type listWorkloadScopes,
-  type OpenContext,
   readOutline,
   restoreKeyOrder,
   type Workload,
   type zOwnPillars,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { buildMinionFacts, createOutlineResolver, needsDecryption, toResolveError } from '@colonnade/merge';
+import {
+  buildMinionNameFacts,
+  createOutlineResolver,
+  needsDecryption,
+  toResolveError,
+} from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
-import { pickSnapshot } from '../estate/read-snapshot.ts';
-import type { Kms } from '../kms/kms.ts';
+import { readPartialSnapshot } from '../estate/read-snapshot.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { toWireContext } from '../kms/kms-check.ts';
 
 type Scope = ReturnType<typeof listWorkloadScopes>[number];
@@ -27,14 +32,14 @@ type Scope = ReturnType<typeof listWorkloadScopes>[number];
  * @throws ColonnadeError `unauthorized` if the task has ended in the meantime | `too_large` | any crypto-kms error
  */
 export async function readWorkloadPillars(
-  deps: { estate: Pick<Estate, 'store'>; kms: Pick<Kms, 'openForWorkload'> },
+  deps: { estate: Pick<Estate, 'store'>; kms: Pick<KmsClient, 'openForWorkload'> },
   workload: Workload,
   token: string,
   scopes: readonly Scope[],
   call: CallContext,
 ): Promise<z.output<typeof zOwnPillars>> {
   const pillarenvs = scopes.map(({ pillarenv }) => pillarenv);
-  const snapshot = await pickSnapshot(deps.estate.store, {
+  const snapshot = await readPartialSnapshot(deps.estate.store, {
     scopes: pillarenvs,
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
@@ -81,7 +86,7 @@ function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: Pil
   if (readOutline(row.value) !== undefined) {
     const key = { name: row.name, strategy: 'whole', layers: [row] } as const;
     const resolver = createOutlineResolver(() => key, {
-      facts: buildMinionFacts('', ''),
+      facts: buildMinionNameFacts('', ''),
       plaintexts: decrypted,
     });
     const { value } = resolver.resolve(row.name);
@@ -95,14 +100,14 @@ function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: Pil
 }
 
 async function decryptAll(
-  kms: Pick<Kms, 'openForWorkload'>,
+  kms: Pick<KmsClient, 'openForWorkload'>,
   token: string,
   rows: readonly PillarRecord[],
   call: CallContext,
 ): Promise<ReadonlyMap<PillarRecord, Value>> {
   const decrypted = new Map<PillarRecord, Value>();
   for (const batch of splitIntoBatches(rows)) {
-    const items = batch.map((row): { context: OpenContext; enc: Value } => ({
+    const items = batch.map((row): { context: DecryptContext; enc: Value } => ({
       context: toWireContext(row),
       enc: getSealedPart(row.value),
     }));

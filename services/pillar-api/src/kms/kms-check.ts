@@ -1,11 +1,11 @@
 import {
   type CallContext,
   ColonnadeError,
+  type DecryptContext,
   formatQuantity,
   getSealedPart,
-  type kmsCheck,
+  type kmsCheckDecryptable,
   LIMITS,
-  type OpenContext,
   type PillarContext,
 } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
@@ -19,12 +19,12 @@ export type SealedValue = { context: PillarContext; value: Value };
 
 type KmsChecker = {
   check(
-    message: z.output<typeof kmsCheck.request>,
+    message: z.output<typeof kmsCheckDecryptable.request>,
     call: CallContext,
-  ): Promise<z.output<typeof kmsCheck.response>>;
+  ): Promise<z.output<typeof kmsCheckDecryptable.response>>;
 };
 
-export function toWireContext(context: PillarContext): OpenContext {
+export function toWireContext(context: PillarContext): DecryptContext {
   const { tgtType, tgtId, pillarenv, name } = context;
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }

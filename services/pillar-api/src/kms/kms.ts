@@ -1,4 +1,4 @@
-import { type Bus, isOverMaxPayload } from '@colonnade/bus';
+import { type Bus, isMaxPayloadError } from '@colonnade/bus';
 import {
   attachKeyOrder,
   type CallContext,
@@ -8,30 +8,30 @@ import {
   type Endpoint,
   type ErrorCode,
   encodeTree,
-  type FieldsChange,
   type GrantedEndpoint,
   getSealedPart,
-  kmsCheck,
+  kmsChangeSecretFields,
+  kmsCheckDecryptable,
   kmsCreateAuthority,
   kmsCreateEnrollment,
-  kmsDeleteReader,
-  kmsDeliverTask,
+  kmsDecryptForWorkload,
+  kmsDeleteGrantKey,
+  kmsDeliverTaskToken,
   kmsDestroyKey,
   kmsEnroll,
-  kmsFields,
-  kmsHasBootstrap,
-  kmsIssueMaster,
-  kmsIssueTask,
+  kmsGetSecretValueTypes,
+  kmsHasBootstrapToken,
+  kmsIssueMasterToken,
+  kmsIssueTaskToken,
   kmsJwks,
   kmsListAuthorities,
   kmsListKeys,
   kmsMac,
-  kmsOpenForApi,
-  kmsOpenForWorkload,
-  kmsPermitDelivery,
-  kmsPutReader,
-  kmsRenewWorkload,
-  kmsReseal,
+  kmsPermitTaskTokenDelivery,
+  kmsRegisterGrantKey,
+  kmsRenewWorkloadToken,
+  kmsResealMovedSecrets,
+  kmsRevealSecret,
   kmsRevokeIdentity,
   kmsRewrap,
   kmsRotateAuthority,
@@ -39,14 +39,14 @@ import {
   kmsSeal,
   kmsSetMinVersion,
   kmsSignIn,
-  kmsTradeToken,
-  kmsTypes,
+  kmsSignInWithHostKey,
+  kmsTradeTokenForSignIn,
   kmsUndestroyKey,
-  kmsUseHostKey,
-  kmsVerifyForApi,
+  kmsVerifySuppliedCiphertext,
   type PillarContext,
   type RequestWithoutGrant,
   restoreKeyOrder,
+  type SecretFieldsChange,
   zEnc,
 } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
@@ -58,14 +58,14 @@ import { assertItemCount, requireDecryptable, toWireContext } from './kms-check.
 type Granter = Pick<Principal, 'withGrant'>;
 
 /** An encrypted value that is moving to another context. */
-export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
-export type PillarFieldsChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
+export type SecretRelocation = { from: PillarContext; to: PillarContext; value: Value };
+export type PillarFieldsChange = Omit<SecretFieldsChange, 'context'> & { context: PillarContext };
 type ResealResult = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 
 /** pillar-api's client for crypto-kms. A call that times out fails with `kms_unavailable`. */
-export type Kms = ReturnType<typeof createKms>;
+export type KmsClient = ReturnType<typeof createKmsClient>;
 
-export function createKms(bus: Pick<Bus, 'request'>) {
+export function createKmsClient(bus: Pick<Bus, 'request'>) {
   async function send<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
@@ -86,8 +86,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   ): Promise<z.output<Res>> {
     return send(endpoint, (await granter.withGrant(endpoint, message)) as z.output<Req>, call);
   }
-  const check = (message: z.output<typeof kmsCheck.request>, call: CallContext) =>
-    send(kmsCheck, message, call);
+  const check = (message: z.output<typeof kmsCheckDecryptable.request>, call: CallContext) =>
+    send(kmsCheckDecryptable, message, call);
   return {
     /**
      * @returns the encrypted value, verified to be decryptable
@@ -117,7 +117,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     },
     async open(granter: Granter, context: PillarContext, stored: Value, call: CallContext): Promise<Value> {
       const request = { context: toWireContext(context), enc: getSealedPart(stored) };
-      return restoreKeyOrder((await sendWithGrant(granter, kmsOpenForApi, request, call)).value, stored);
+      return restoreKeyOrder((await sendWithGrant(granter, kmsRevealSecret, request, call)).value, stored);
     },
     /** Decrypts selected secret fields of a structured value, and returns them by ID. */
     async openFields(
@@ -127,7 +127,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       call: CallContext,
     ) {
       const request = { context: toWireContext(pillar), enc: getSealedPart(pillar.value), fields: [...ids] };
-      return (await sendWithGrant(granter, kmsOpenForApi, request, call)).value as ValueObject;
+      return (await sendWithGrant(granter, kmsRevealSecret, request, call)).value as ValueObject;
     },
     /**
      * Changes the secret fields of structured values.
@@ -146,7 +146,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     /** Like `changeFields`, but returns an error for each failed change instead of throwing. */
     async tryChangeFields(changes: readonly PillarFieldsChange[], call: CallContext) {
       const requestItems = changes.map((change) => ({ ...change, context: toWireContext(change.context) }));
-      const { items } = await send(kmsFields, { items: requestItems }, call);
+      const { items } = await send(kmsChangeSecretFields, { items: requestItems }, call);
       assertItemCount(items, changes);
       const results = items.map((item) =>
         item.ok
@@ -164,19 +164,23 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     async verify(granter: Granter, context: PillarContext, enc: Value, call: CallContext): Promise<void> {
       await sendWithGrant(
         granter,
-        kmsVerifyForApi,
+        kmsVerifySuppliedCiphertext,
         { context: toWireContext(context), enc: getSealedPart(enc) },
         call,
       );
     },
     /** Re-encrypts values for their new contexts, and returns a separate result or error for each. */
-    async reseal(granter: Granter, moves: readonly Relocation[], call: CallContext): Promise<ResealResult[]> {
+    async reseal(
+      granter: Granter,
+      moves: readonly SecretRelocation[],
+      call: CallContext,
+    ): Promise<ResealResult[]> {
       const requestItems = moves.map(({ from, to, value }) => ({
         from: toWireContext(from),
         to: toWireContext(to),
         enc: getSealedPart(value),
       }));
-      const { items } = await sendWithGrant(granter, kmsReseal, { items: requestItems }, call);
+      const { items } = await sendWithGrant(granter, kmsResealMovedSecrets, { items: requestItems }, call);
       assertItemCount(items, moves);
       const results = items.map((item, i) => {
         if (!item.ok) return item;
@@ -193,49 +197,50 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return results;
     },
     check,
-    types: (message: z.output<typeof kmsTypes.request>, call: CallContext) => send(kmsTypes, message, call),
+    types: (message: z.output<typeof kmsGetSecretValueTypes.request>, call: CallContext) =>
+      send(kmsGetSecretValueTypes, message, call),
     async mac(sha256Hex: string, call: CallContext): Promise<string> {
       return (await send(kmsMac, { sha256_hex: sha256Hex }, call)).mac_hex;
     },
     putReader: (
       granter: Granter,
-      reader: RequestWithoutGrant<typeof kmsPutReader.request>,
+      reader: RequestWithoutGrant<typeof kmsRegisterGrantKey.request>,
       call: CallContext,
-    ) => sendWithGrant(granter, kmsPutReader, reader, call),
+    ) => sendWithGrant(granter, kmsRegisterGrantKey, reader, call),
     hasBootstrap: async (tokenId: string, call: CallContext) =>
-      (await send(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
+      (await send(kmsHasBootstrapToken, { token_id: tokenId }, call)).registered,
     deleteReader: (granter: Granter, tokenId: string, call: CallContext) =>
-      sendWithGrant(granter, kmsDeleteReader, { token_id: tokenId }, call),
+      sendWithGrant(granter, kmsDeleteGrantKey, { token_id: tokenId }, call),
     signIn: (message: z.output<typeof kmsSignIn.request>, call: CallContext) =>
       send(kmsSignIn, message, call),
     tradeToken: (
       granter: Granter,
-      request: RequestWithoutGrant<typeof kmsTradeToken.request>,
+      request: RequestWithoutGrant<typeof kmsTradeTokenForSignIn.request>,
       call: CallContext,
-    ) => sendWithGrant(granter, kmsTradeToken, request, call),
+    ) => sendWithGrant(granter, kmsTradeTokenForSignIn, request, call),
     issueMaster: (
       granter: Granter,
-      request: RequestWithoutGrant<typeof kmsIssueMaster.request>,
+      request: RequestWithoutGrant<typeof kmsIssueMasterToken.request>,
       call: CallContext,
-    ) => sendWithGrant(granter, kmsIssueMaster, request, call),
+    ) => sendWithGrant(granter, kmsIssueMasterToken, request, call),
     revokeIdentity: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti }, call),
     revokeUnlessEnrolled: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
     issueTask: (
       granter: Granter,
-      request: RequestWithoutGrant<typeof kmsIssueTask.request>,
+      request: RequestWithoutGrant<typeof kmsIssueTaskToken.request>,
       call: CallContext,
-    ) => sendWithGrant(granter, kmsIssueTask, request, call),
+    ) => sendWithGrant(granter, kmsIssueTaskToken, request, call),
     permitDelivery: (
       granter: Granter,
-      request: RequestWithoutGrant<typeof kmsPermitDelivery.request>,
+      request: RequestWithoutGrant<typeof kmsPermitTaskTokenDelivery.request>,
       call: CallContext,
-    ) => sendWithGrant(granter, kmsPermitDelivery, request, call),
-    deliverTask: (message: z.output<typeof kmsDeliverTask.request>, call: CallContext) =>
-      send(kmsDeliverTask, message, call),
-    renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: CallContext) =>
-      send(kmsRenewWorkload, message, call),
+    ) => sendWithGrant(granter, kmsPermitTaskTokenDelivery, request, call),
+    deliverTask: (message: z.output<typeof kmsDeliverTaskToken.request>, call: CallContext) =>
+      send(kmsDeliverTaskToken, message, call),
+    renewWorkload: (message: z.output<typeof kmsRenewWorkloadToken.request>, call: CallContext) =>
+      send(kmsRenewWorkloadToken, message, call),
     createEnrollment: (
       granter: Granter,
       request: RequestWithoutGrant<typeof kmsCreateEnrollment.request>,
@@ -243,9 +248,9 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     ) => sendWithGrant(granter, kmsCreateEnrollment, request, call),
     enroll: (message: z.output<typeof kmsEnroll.request>, call: CallContext) =>
       send(kmsEnroll, message, call),
-    useHostKey: (key: string, call: CallContext) => send(kmsUseHostKey, { key }, call),
-    openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: CallContext) =>
-      send(kmsOpenForWorkload, message, call),
+    useHostKey: (key: string, call: CallContext) => send(kmsSignInWithHostKey, { key }, call),
+    openForWorkload: (message: z.output<typeof kmsDecryptForWorkload.request>, call: CallContext) =>
+      send(kmsDecryptForWorkload, message, call),
     async listKeys(call: CallContext) {
       return (await send(kmsListKeys, {}, call)).keys;
     },
@@ -288,7 +293,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
 
 /** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
 function toKmsError(error: unknown): unknown {
-  if (!(error instanceof ColonnadeError) || isOverMaxPayload(error)) return error;
+  if (!(error instanceof ColonnadeError) || isMaxPayloadError(error)) return error;
   switch (error.code) {
     case 'bus_unavailable':
     case 'unavailable':

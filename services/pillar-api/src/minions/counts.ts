@@ -1,23 +1,23 @@
 import { setImmediate } from 'node:timers/promises';
 import {
+  createMergeStrategyLookup,
   DEFAULT_MERGE_KEY,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
-  readMergeOptions,
 } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
 import { isMapping, orderedEntries, toOrderedObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import type { RowPage } from '../http/pagination.ts';
-import { createReachReader } from './reach.ts';
+import { createPillarRecipientReader } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
 type CountsSnapshot<T> = { clock: Clock; counts: T };
-export type MasterSizes = CountsSnapshot<ReadonlyMap<string, number>>;
+export type MinionCountsByMaster = CountsSnapshot<ReadonlyMap<string, number>>;
 
 export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promise<Counts> {
   const count = cacheCounts(estate, countMinions);
@@ -25,7 +25,9 @@ export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promis
 }
 
 /** Returns a function that counts each master's minions from an index, which is much faster than reading them. */
-export function createMasterSizeCounter(estate: Pick<Estate, 'store'>): () => Promise<MasterSizes> {
+export function createPerMasterMinionCounter(
+  estate: Pick<Estate, 'store'>,
+): () => Promise<MinionCountsByMaster> {
   return cacheCounts(estate, async (store) => {
     const sizes = new Map<string, number>();
     for (const { id } of await store.listMasters()) sizes.set(id, await store.countMinions({ master: id }));
@@ -41,7 +43,7 @@ function cacheCounts<T>(
   let last: CountsSnapshot<T> | undefined;
   return async () => {
     const previous = last;
-    const { clock, changed } = await readChanges(estate.store, previous?.clock);
+    const { clock, changed } = await readClockAndChangedKeys(estate.store, previous?.clock);
     const isUnaffected = changed !== 'all' && changed.every((key) => /^(?:scope|task|inventory):/u.test(key));
     const counts = isUnaffected && previous !== undefined ? previous.counts : await count(estate.store);
     last = { clock, counts };
@@ -84,13 +86,15 @@ export async function measurePillarImpact(store: Estate['store'], pillar: Pillar
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
-  await forEachRow(await createReachReader(store, pillar), ({ minion }) => {
+  await forEachRow(await createPillarRecipientReader(store, pillar), ({ minion }) => {
     impact.reached += 1;
     const scopes = listScopes(minion);
     const ownIndex = scopes.indexOf(pillar.pillarenv);
     const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.has(scope));
     if (ownIndex === -1 || pillarenv === undefined) return;
-    const mergeOption = readMergeOptions(scopes.flatMap((scope) => options.get(scope) ?? []))(pillar.name);
+    const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
+      pillar.name,
+    );
     if (resolveMergeStrategy(pillar.name, mergeOption) !== 'whole') return;
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)

@@ -5,7 +5,7 @@ import {
   clipText,
   decodeTree,
   type HookRun,
-  hooksRun,
+  hooksRunVetoEvent,
   type InventoryFacts,
   zInventoryFacts,
 } from '@colonnade/contracts';
@@ -25,12 +25,12 @@ export type MinionLifecycle = {
   beforeDeletion(minion: MinionRecord, author: string, call: CallContext): Promise<void>;
 };
 
-export const DELETION_HOOKS = ['required', 'off'] as const;
+export const DELETION_HOOK_MODES = ['required', 'off'] as const;
 
 export function createMinionLifecycle(
   store: Pick<Estate['store'], 'getInventory'>,
   bus: Pick<Bus, 'request'>,
-  hooks: (typeof DELETION_HOOKS)[number],
+  hooks: (typeof DELETION_HOOK_MODES)[number],
 ): MinionLifecycle {
   const readFacts: MinionLifecycle['readFacts'] = async (master, id) => {
     const inventory = await store.getInventory(master, id);
@@ -51,7 +51,7 @@ export function createMinionLifecycle(
       const advice =
         'the minion is still registered; repeat the request now to keep waiting for the same run';
       const result = await waitForHooks(call, advice, (extendedCall) =>
-        bus.request(hooksRun, request, extendedCall),
+        bus.request(hooksRunVetoEvent, request, extendedCall),
       );
       if (result.status === 'error') throw toRefusalError(result);
     },

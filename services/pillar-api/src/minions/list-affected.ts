@@ -1,9 +1,9 @@
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type AffectedMinionInfo,
   type AffectedTarget,
   decodeTree,
-  estateListAffected,
+  estateListAffectedMinions,
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
@@ -12,8 +12,8 @@ import { includeDescendants } from './reach.ts';
 type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' | 'getInventory'>;
 
 /** The bus endpoint that tells hook-runner which minions a change affects, along with the facts to pass to hooks. */
-export function createListAffectedRoute(store: Store): Route {
-  return createRoute(estateListAffected, async ({ touched, after, limit }) => {
+export function createAffectedMinionsBusRoute(store: Store): BusRoute {
+  return createBusRoute(estateListAffectedMinions, async ({ touched, after, limit }) => {
     const { rows, next } = await readPage(store, touched, { after, limit });
     const minions = await Promise.all(rows.map((minion) => readAffectedMinionInfo(store, minion)));
     return { minions, ...(next === undefined ? {} : { next }) };

@@ -11,7 +11,7 @@ import {
 import { BASE_ENV } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
-import { pickSnapshot } from '../estate/read-snapshot.ts';
+import { readPartialSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
@@ -23,7 +23,7 @@ type ReachReader = (page: Page) => Promise<ReachPage>;
 /**
  * Pages through the minions that can receive a pillar under the current tree and memberships, ordered by master and ID.
  */
-export async function createReachReader(store: Store, pillar: PillarRecord): Promise<ReachReader> {
+export async function createPillarRecipientReader(store: Store, pillar: PillarRecord): Promise<ReachReader> {
   switch (pillar.tgtType) {
     case 'root':
       return await createRootReader(store, pillar.pillarenv);
@@ -72,7 +72,7 @@ async function createRootReader(store: Store, pillarenv: string): Promise<ReachR
 /** Pages through the named minions that exist, and the members of these collections and their descendants. */
 async function createTargetReader(store: Store, { minions, collections }: TaskTargets): Promise<ReachReader> {
   const collectionIds = await includeDescendants(store, collections);
-  const { minions: minionsByKey } = await pickSnapshot(store, { minions });
+  const { minions: minionsByKey } = await readPartialSnapshot(store, { minions });
   const explicitMinions = [...minionsByKey.values()].filter((minion) => minion !== undefined);
   return async (page) => {
     const members = await store.listMinions({ collections: [...collectionIds] }, page);

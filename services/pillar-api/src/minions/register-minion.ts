@@ -1,10 +1,10 @@
 import type { Auditor } from '@colonnade/audit';
-import { createRoute, type Route } from '@colonnade/bus';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   estateRegisterMinion,
   formatQuantity,
-  masterSubject,
+  masterTokenSubject,
   toColonnadeError,
   WORKLOAD_AUDIENCE,
 } from '@colonnade/contracts';
@@ -12,37 +12,37 @@ import type { MasterRecord } from '@colonnade/estate-store';
 import {
   createMasterVerifier,
   createWorkloadVerifier,
-  type KeySet,
-  type MasterCredential,
+  type KmsPublicKeyCache,
+  type VerifiedMasterCredential,
 } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Estate } from '../estate/estate.ts';
-import { createNamedActor } from '../estate/pipeline-types.ts';
+import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { MinionLifecycle } from './lifecycle.ts';
 import { findRuleMemberships } from './membership/reconcile.ts';
 
 /** The author recorded for registrations that a merger requests. */
-export const REGISTRAR = 'pillar-merger';
+export const AUTO_REGISTRATION_AUTHOR = 'pillar-merger';
 
 /** The bus endpoint through which a merger registers a minion that it sees for the first time. */
-export function createRegisterMinionRoute(deps: {
+export function createRegisterMinionBusRoute(deps: {
   estate: Estate;
-  keys: KeySet;
+  keys: KmsPublicKeyCache;
   lifecycle: Pick<MinionLifecycle, 'readFacts'>;
   auditor: Auditor;
   telemetry: Telemetry;
   /** See the settings of the same names. */
   minionsPerMaster: number;
   minionsPerMinute: number;
-}): Route {
+}): BusRoute {
   const { estate, keys, lifecycle, auditor, telemetry, minionsPerMaster: maxOfMaster } = deps;
   const { minionsPerMinute: perMinute } = deps;
   // Anyone with a master's token could make up any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
-  const checkMaster = createMasterCheck(estate.store, keys);
-  return createRoute(
+  const checkMaster = createMasterAuthenticator(estate.store, keys);
+  return createBusRoute(
     estateRegisterMinion,
     async ({ token, master: masterId, minion_id: id, register = true }) => {
       const master = await checkMaster(token, masterId);
@@ -60,14 +60,14 @@ export function createRegisterMinionRoute(deps: {
         const reason = `the master is trying to register more than ${formatQuantity(perMinute, 'new minion')} a minute`;
         throw new ColonnadeError('rate_limited', reason);
       }
-      const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
+      const record = { master: masterId, id, collections: [], registeredBy: AUTO_REGISTRATION_AUTHOR };
       // The first audit record must be stored before the change, and the final one before the response.
       const span = auditor.begin(toAuditRequest(masterId, id));
       await span.received();
       try {
         await estate.submit({
           door: 'automatic',
-          actor: createNamedActor(REGISTRAR),
+          actor: createRequestlessActor(AUTO_REGISTRATION_AUTHOR),
           mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
         });
         telemetry.minionRegistered({ master: masterId, minionId: id });
@@ -89,7 +89,7 @@ function toAuditRequest(master: string, id: string): Parameters<Auditor['begin']
   return {
     verb: 'update',
     requestURI: estateRegisterMinion.subject,
-    user: { username: masterSubject(master), groups: [REGISTRAR] },
+    user: { username: masterTokenSubject(master), groups: [AUTO_REGISTRATION_AUTHOR] },
     objectRef: { resource: 'minions', namespace: master, name: id },
   };
 }
@@ -103,7 +103,10 @@ function toAuditFailure(error: unknown): { code: number; reason: string } {
  * @returns a function that resolves a valid token to its master, or throws ColonnadeError `unauthorized` |
  * `unknown_master`
  */
-export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, keys: KeySet) {
+export function createMasterAuthenticator(
+  store: Pick<Estate['store'], 'getMaster'>,
+  keys: KmsPublicKeyCache,
+) {
   const verify = createMasterVerifier({
     findKey: keys.findMasterKey,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
@@ -117,8 +120,8 @@ export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, key
   };
 }
 
-function checkClaims(claims: MasterCredential, master: MasterRecord): void {
-  const isForMaster = claims.sub === masterSubject(master.id);
+function checkClaims(claims: VerifiedMasterCredential, master: MasterRecord): void {
+  const isForMaster = claims.sub === masterTokenSubject(master.id);
   const isListed = master.tokenIds.includes(claims.tokenId);
   if (!isForMaster || !isListed)
     throw new ColonnadeError('unauthorized', 'the token is not valid for this master');

@@ -1,15 +1,15 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
 // minion joins those by itself, so somebody has to be told. An export with stops knows exactly who is affected, so
 // this file covers only the older ones.
-import { ColonnadeError, formatQuantity, STOPS_MARKER } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, STOPS_COLLECTION_SUFFIX } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { coalesceCalls } from '@colonnade/service-kit';
 import { memoizeByCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { forEachRow } from './counts.ts';
 import { formatMinionKey } from './reach.ts';
-import { REGISTRAR } from './register-minion.ts';
+import { AUTO_REGISTRATION_AUTHOR } from './register-minion.ts';
 
 type Store = Estate['store'];
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
@@ -18,8 +18,10 @@ type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 const UNPROVED_SUFFIX = ' (not proved)';
 const UNPLACED_PHRASE = 'none of the collections that the export could not write rules for';
 
-export const findMastersWithStops = memoizeByCollections((collections) =>
-  collections.flatMap(({ id }) => (id.endsWith(STOPS_MARKER) ? id.slice(0, -STOPS_MARKER.length) : [])),
+export const findMastersWithExportStops = memoizeByCollections((collections) =>
+  collections.flatMap(({ id }) =>
+    id.endsWith(STOPS_COLLECTION_SUFFIX) ? id.slice(0, -STOPS_COLLECTION_SUFFIX.length) : [],
+  ),
 );
 
 const findMarked = memoizeByCollections((collections) =>
@@ -30,7 +32,7 @@ const findMarked = memoizeByCollections((collections) =>
 async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
   const collections = await store.listCollections();
   const ids = findMarked(collections);
-  const withStops = findMastersWithStops(collections);
+  const withStops = findMastersWithExportStops(collections);
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
@@ -44,7 +46,10 @@ function isUnplaced({ ids, masters }: Awaited<ReturnType<typeof readMarked>>, mi
 }
 
 /** Returns a warning if the minion's master has marked collections, and the minion is in none of them. */
-export async function warnIfUnplaced(store: Store, minion: Minion): Promise<{ warnings?: string[] }> {
+export async function warnIfOutsideExportedCollections(
+  store: Store,
+  minion: Minion,
+): Promise<{ warnings?: string[] }> {
   const { master, id } = minion;
   if (!isUnplaced(await readMarked(store, master), minion)) return {};
   return {
@@ -68,10 +73,11 @@ export function createUnplacedCheck(estate: Pick<Estate, 'store'>): () => Promis
     const marked = await readMarked(store);
     if (marked.masters.length === 0) return {};
     const previous = last?.marked === JSON.stringify(marked) ? last : undefined;
-    const { clock, changed } = await readChanges(store, previous?.clock);
+    const { clock, changed } = await readClockAndChangedKeys(store, previous?.clock);
     const keys = new Set(changed === 'all' ? [] : previous?.keys);
     const addIfUnplaced = (minion: MinionRecord | undefined) => {
-      if (minion?.registeredBy === REGISTRAR && isUnplaced(marked, minion)) keys.add(formatMinionKey(minion));
+      if (minion?.registeredBy === AUTO_REGISTRATION_AUTHOR && isUnplaced(marked, minion))
+        keys.add(formatMinionKey(minion));
     };
     if (changed === 'all')
       for (const master of marked.masters)

@@ -12,7 +12,7 @@ import {
   zProposalView,
   zWriteOutcome,
 } from '@colonnade/contracts';
-import { buildEventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './events.ts';
+import { buildEventSchemas, PUBLISH_BODIES_BY_MEDIA_TYPE, PUBLISH_HEADERS, WEBHOOKS } from './events.ts';
 import { buildLinks, toOperationId } from './links.ts';
 import { SCHEMA_NAMES } from './names.ts';
 import { BINARY_SCHEMA, toQuerySchema, toResponseSchema } from './schemas.ts';
@@ -223,7 +223,10 @@ function buildRequestBody(operation: Operation): Json {
   const exampleBody =
     example?.body === undefined ? undefined : fillPlaceholders(example.body, resolveBodySample);
   const sample = exampleBody === undefined ? {} : { example: exampleBody };
-  const content = { 'application/json': { schema, ...sample }, ...(isPublish(operation) && PUBLISH_MODES) };
+  const content = {
+    'application/json': { schema, ...sample },
+    ...(isPublish(operation) && PUBLISH_BODIES_BY_MEDIA_TYPE),
+  };
   return { requestBody: { required, content } };
 }
 

@@ -1,21 +1,21 @@
 // Describes the CloudEvents modes of `POST /events`, and the request that a webhook gets.
 import {
-  BINARY_MODE_HEADERS,
+  BINARY_MODE_HEADERS_SCHEMA,
   CLOUD_EVENT_MEDIA_TYPES,
-  DELIVERED_EVENT,
+  DELIVERED_EVENT_SCHEMA,
   type JsonSchema,
   LIMITS,
   schemaRef,
   toJsonSchema,
-  WEBHOOK,
+  WEBHOOK_DELIVERY_DOCS,
   zCloudEventPublish,
   zEventPublished,
 } from '@colonnade/contracts';
 import { BINARY_SCHEMA, toResponseSchema } from './schemas.ts';
 
-export const PUBLISH_HEADERS = toHeaderParameters(BINARY_MODE_HEADERS.properties, []);
+export const PUBLISH_HEADERS = toHeaderParameters(BINARY_MODE_HEADERS_SCHEMA.properties, []);
 
-export const PUBLISH_MODES = {
+export const PUBLISH_BODIES_BY_MEDIA_TYPE = {
   [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('CloudEvent') },
   // Given a bare array here, openapi-python-client generates code that fails in every mode. It skips this `allOf`.
   [CLOUD_EVENT_MEDIA_TYPES.batched]: {
@@ -28,10 +28,13 @@ export const WEBHOOKS = {
   event: {
     post: {
       operationId: 'receiveEvent',
-      summary: WEBHOOK.summary,
-      description: WEBHOOK.description,
+      summary: WEBHOOK_DELIVERY_DOCS.summary,
+      description: WEBHOOK_DELIVERY_DOCS.description,
       security: [],
-      parameters: toHeaderParameters(WEBHOOK.headers.properties, WEBHOOK.headers.required),
+      parameters: toHeaderParameters(
+        WEBHOOK_DELIVERY_DOCS.headers.properties,
+        WEBHOOK_DELIVERY_DOCS.headers.required,
+      ),
       requestBody: {
         required: true,
         content: { [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('Event') } },
@@ -47,7 +50,7 @@ export const WEBHOOKS = {
 export function buildEventSchemas(): Record<string, JsonSchema> {
   const published = toResponseSchema(zEventPublished);
   return {
-    Event: DELIVERED_EVENT,
+    Event: DELIVERED_EVENT_SCHEMA,
     CloudEvent: toJsonSchema(zCloudEventPublish),
     CloudEventBatch: { type: 'array', items: schemaRef('CloudEvent') },
     PublishedEvent: published,

@@ -3,7 +3,7 @@ import type { OpsRoute } from '@colonnade/service-kit';
 import { buildOpenApi } from './build.ts';
 
 /** The page loads nothing from elsewhere, runs nothing inline, and cannot be framed. */
-export const PAGE_HEADERS = {
+export const PAGE_SECURITY_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; font-src 'self'; img-src 'self'",
   'referrer-policy': 'no-referrer',
@@ -25,7 +25,7 @@ export function openApiRoutes(): readonly OpsRoute[] {
   let document: string | undefined;
   const pageRoutes = PAGE_FILES.map(({ path, file, contentType }) => {
     const body = readFileSync(new URL(`docs-page/${file}`, import.meta.url), 'utf8');
-    return { path, respond: () => ({ status: 200, contentType, body, headers: PAGE_HEADERS }) };
+    return { path, respond: () => ({ status: 200, contentType, body, headers: PAGE_SECURITY_HEADERS }) };
   });
   return [
     {

@@ -1,19 +1,19 @@
 // The steps after a commit. The change is already stored, so nothing here may fail the request.
-import { AUDIT_AUTHOR, AUDIT_PROPOSAL } from '@colonnade/contracts';
+import { PROPOSAL_ANNOTATION, PROPOSAL_AUTHOR_ANNOTATION } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { annotateAudit, getCurrentAnnotation, recordAuditResult } from '../estate/audit-annotations.ts';
 import { recordAuditChange, toAuditChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
-  filterByKind,
+  filterChangesByKind,
   type RecordChange,
 } from '../estate/pipeline-types.ts';
 import { findChangedMinions } from '../minions/membership/candidates.ts';
 import { reconcileMemberships, reconcileMinion } from '../minions/membership/reconcile.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { ENTRY_POINTS } from './entry-points.ts';
+import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { withRuleMemberships } from './evaluate.ts';
 
 export type AfterCommitDeps = {
@@ -37,27 +37,27 @@ export async function runAfterCommit(
   deps: AfterCommitDeps,
   estate: Estate,
   change: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
 ): Promise<void> {
   deps.onWritten(change.bulk ? [] : withRuleMemberships(outcome).mutations, change.bulk !== undefined);
-  if (!ENTRY_POINTS[change.door].isAutomatic) recordWriteResult(change);
+  if (!ENTRY_POINT_RULES[change.door].isAutomatic) recordWriteResult(change);
   auditChanges(change, outcome);
   await reconcile(estate, change, outcome).catch(deps.onReconcileFailed);
 }
 
 function recordWriteResult({ actor, proposal }: ChangeRequest): void {
-  if (proposal !== undefined) annotateAudit({ [AUDIT_AUTHOR]: actor.name });
+  if (proposal !== undefined) annotateAudit({ [PROPOSAL_AUTHOR_ANNOTATION]: actor.name });
   // An emergency write that overrode nothing leaves no record, and counts as an ordinary write.
-  const isEmergency = actor.way === 'emergency' && getCurrentAnnotation(AUDIT_PROPOSAL) !== undefined;
+  const isEmergency = actor.way === 'emergency' && getCurrentAnnotation(PROPOSAL_ANNOTATION) !== undefined;
   recordAuditResult(proposal !== undefined ? 'applied' : isEmergency ? 'emergency' : 'written');
 }
 
-function auditChanges({ bulk, proposal }: ChangeRequest, { records }: ChangeOutcome): void {
+function auditChanges({ bulk, proposal }: ChangeRequest, { records }: ChangeEvaluation): void {
   // A direct request names any other record itself, while one that applies a proposal names only the proposal.
   const others = proposal === undefined ? [] : records.filter(({ kind }) => PROPOSAL_AUDIT_KINDS.has(kind));
   const audited =
     bulk?.audited ??
-    [...filterByKind(records, 'pillar'), ...others].flatMap((record) => toAuditChange(record) ?? []);
+    [...filterChangesByKind(records, 'pillar'), ...others].flatMap((record) => toAuditChange(record) ?? []);
   for (const entry of audited) recordAuditChange(entry);
 }
 
@@ -65,7 +65,7 @@ function auditChanges({ bulk, proposal }: ChangeRequest, { records }: ChangeOutc
 async function reconcile(
   estate: Estate,
   { actor, bulk }: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
 ): Promise<void> {
   const canAffectMemberships = ({ kind }: RecordChange) =>
     ['minion', 'inventory', 'collection'].includes(kind);
@@ -84,7 +84,7 @@ async function reconcile(
  */
 async function findMinionsToRecheck(
   { store }: Estate,
-  { matchedAt, ruled }: ChangeOutcome,
+  { matchedAt, ruled }: ChangeEvaluation,
 ): Promise<string[] | undefined> {
   const changedKeys = await findChangedMinions(store, matchedAt);
   const movedKeys = ruled.records.map(({ master = '', id }) => formatMinionKey({ master, id }));

@@ -2,7 +2,7 @@
 
 import { ColonnadeError, getErrorDetails } from '@colonnade/contracts';
 import type { CommittedWrite, Estate } from '../estate/estate.ts';
-import { type ChangeOutcome, type ChangeRequest, NoEmergency } from '../estate/pipeline-types.ts';
+import { type ChangeEvaluation, type ChangeRequest, NoEmergency } from '../estate/pipeline-types.ts';
 import { buildMembershipWrite, isOutdatedError } from '../minions/membership/reconcile.ts';
 import type { ClockCache } from './clock.ts';
 import { getEntryPointRules } from './entry-points.ts';
@@ -27,7 +27,7 @@ export function startCommitAttempts(
   let isOrdinary = false;
 
   /** Whether rule-based memberships wait until after the commit, because they keep changing or don't fit in it. */
-  function shouldDeferMemberships({ bulk }: ChangeRequest, { mutations, ruled }: ChangeOutcome): boolean {
+  function shouldDeferMemberships({ bulk }: ChangeRequest, { mutations, ruled }: ChangeEvaluation): boolean {
     if (ruled.mutations.length === 0 || mutations.some(deletesCollection)) return false;
     const count = (bulk?.stage?.count() ?? mutations.length) + ruled.mutations.length;
     return attemptCount >= DEFER_FROM_ATTEMPT || count > maxMutations;
@@ -47,8 +47,8 @@ export function startCommitAttempts(
     /** @returns undefined if the change should start over */
     async commit(
       change: ChangeRequest,
-      outcome: ChangeOutcome,
-      write: (change: ChangeRequest, outcome: ChangeOutcome) => Promise<CommittedWrite>,
+      outcome: ChangeEvaluation,
+      write: (change: ChangeRequest, outcome: ChangeEvaluation) => Promise<CommittedWrite>,
     ): Promise<CommittedWrite | undefined> {
       const { basis } = outcome;
       if (basis !== undefined && lock === undefined) await retryLocks.waitForConflicts(basis);
@@ -91,7 +91,7 @@ function isConcurrentWriteError(error: unknown): boolean {
 }
 
 /** Whether the same mutations might succeed after the pipeline completes and checks them again. */
-function canRetryUnchanged(change: ChangeRequest, { ruled }: ChangeOutcome, error: unknown): boolean {
+function canRetryUnchanged(change: ChangeRequest, { ruled }: ChangeEvaluation, error: unknown): boolean {
   // A proposal must be planned again, because its approvals are tied to its effects.
   if (change.proposal !== undefined) return false;
   return (

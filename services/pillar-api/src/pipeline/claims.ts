@@ -2,21 +2,21 @@
 
 import { minionEnv } from '@colonnade/contracts';
 import { CLAIM_ALL, type Clock, LINK_CLAIM_PREFIX, type WriteBasis } from '@colonnade/estate-store';
-import type { PillarDependencies } from '../effects/dependencies.ts';
+import type { ValidationDependencies } from '../effects/dependencies.ts';
 import { findReferenceTargets, GRAINS_TARGET } from '../effects/reference-graph.ts';
 import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
-import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
-import type { CheckVerdicts } from './entry-points.ts';
+import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import type { CheckEnforcementLevels } from './entry-points.ts';
 import { listMinionFacingPillars } from './records.ts';
 
 type CheckedChange = {
   records: readonly RecordChange[];
   /** Set for a change that may have more records than it lists. */
   claimsAll?: boolean | undefined;
-  verdicts: CheckVerdicts;
+  verdicts: CheckEnforcementLevels;
   clock: Clock;
   /** Undefined if the change did not need a pass over the minions. */
-  dependencies: PillarDependencies | undefined;
+  dependencies: ValidationDependencies | undefined;
 };
 
 /** The scope of one minion, or undefined for something that minions share. */
@@ -47,7 +47,7 @@ const toLinkClaim = (name: string) => LINK_CLAIM_PREFIX + name;
  * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
  * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
  */
-export function computeBasis({
+export function computeWriteBasis({
   records,
   claimsAll,
   verdicts,
@@ -55,13 +55,13 @@ export function computeBasis({
   dependencies,
 }: CheckedChange): WriteBasis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
-  const pillars = claimsAll ? [] : filterByKind(records, 'pillar');
+  const pillars = claimsAll ? [] : filterChangesByKind(records, 'pillar');
   const writtenPillars = listMinionFacingPillars(pillars);
   const writtenOwners = writtenPillars.map(({ tgtType, pillarenv }) =>
     tgtType === 'minion' ? pillarenv : undefined,
   );
   const movedOwners = claimsAll ? [undefined] : records.flatMap(listMovedOwners);
-  const setsSchema = filterByKind(records, 'schema').some(({ after }) => after !== undefined);
+  const setsSchema = filterChangesByKind(records, 'schema').some(({ after }) => after !== undefined);
   const {
     affected = listAffectedNames(writtenPillars),
     checked = [],
@@ -124,7 +124,10 @@ export function computeInventoryBasis(clock: Clock, owner: string, isChanged: bo
 }
 
 /** Returns a basis that is valid only while both of these are. */
-export function joinBases(a: WriteBasis | undefined, b: WriteBasis | undefined): WriteBasis | undefined {
+export function mergeWriteBases(
+  a: WriteBasis | undefined,
+  b: WriteBasis | undefined,
+): WriteBasis | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   const { clock } = a.clock.tick <= b.clock.tick ? a : b;
   return { clock, dependsOn: [...a.dependsOn, ...b.dependsOn], claims: [...a.claims, ...b.claims] };

@@ -1,5 +1,5 @@
 import type { Clock, EstateStore } from '@colonnade/estate-store';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 /**
  * The latest store clock that this process has seen. It is safe to use a stale clock, since at worst that costs a
@@ -18,7 +18,7 @@ export function createClockCache(store: Pick<EstateStore, 'snapshot'>): ClockCac
     if (cached?.incarnation !== clock.incarnation || cached.tick < clock.tick) cached = clock;
   };
   const read = async () => {
-    const { clock } = await readChanges(store);
+    const { clock } = await readClockAndChangedKeys(store);
     record(clock);
     return clock;
   };

@@ -11,12 +11,12 @@ import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { CommittedWrite } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
   type EstateWrite,
   GENERATOR_AUTHOR,
 } from '../estate/pipeline-types.ts';
-import { ENTRY_POINTS } from './entry-points.ts';
+import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { withMembershipEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 
@@ -27,7 +27,7 @@ import { deletesCollection, openStage } from './stage.ts';
 export async function commitChange(
   store: EstateStore,
   change: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
   clearance: ProtectionClearance,
   extraWrite: EstateWrite = { mutations: [] },
 ): Promise<CommittedWrite> {
@@ -37,7 +37,7 @@ export async function commitChange(
   const basis = clearance.isTrial ? undefined : outcome.basis;
   // In the history, only the lack of a reason distinguishes the generator from a user with the same name.
   const reason =
-    actor.name === GENERATOR_AUTHOR && !ENTRY_POINTS[change.door].isAutomatic
+    actor.name === GENERATOR_AUTHOR && !ENTRY_POINT_RULES[change.door].isAutomatic
       ? 'Written by a user'
       : undefined;
   const batchFields = { by: actor.name, events, clearance, basis, reason };

@@ -1,7 +1,7 @@
-import type { Compatibility, Effects, MergeWarning } from '@colonnade/contracts';
+import type { CompatibilityRelease, Effects, MergeWarning } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
-import type { CoverageLookup } from '../effects/coverage.ts';
-import type { PillarDependencies } from '../effects/dependencies.ts';
+import type { CollectionCoverageLookup } from '../effects/coverage.ts';
+import type { ValidationDependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
 import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
@@ -13,27 +13,27 @@ import {
 } from '../effects/reference-graph.ts';
 import type { SchemaRunner } from '../effects/schema-violations.ts';
 import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
-import { type ChangeOutcome, filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { type ChangeEvaluation, filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { ClockCache } from './clock.ts';
-import type { CheckVerdicts } from './entry-points.ts';
+import type { CheckEnforcementLevels } from './entry-points.ts';
 import { listMinionFacingPillars } from './records.ts';
 
 type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;
-export type EffectDeps = {
+export type MinionComparisonDeps = {
   store: Store;
   references: ReferenceCache;
   schemas: SchemaRunner;
   clock: ClockCache;
-  compatibility?: Compatibility;
+  compatibility?: CompatibilityRelease;
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
 type MinionComparison = {
   effects: Effects | undefined;
-  getCoverage?: CoverageLookup | undefined;
+  getCoverage?: CollectionCoverageLookup | undefined;
   warnings: MergeWarning[];
   clock: Clock;
-  dependencies: PillarDependencies | undefined;
+  dependencies: ValidationDependencies | undefined;
 };
 
 /**
@@ -42,15 +42,16 @@ type MinionComparison = {
  * @throws ColonnadeError as for `findEffects`
  */
 export async function compareMinions(
-  deps: EffectDeps,
+  deps: MinionComparisonDeps,
   {
     mutations,
     records,
     showsEffects,
     watch,
     signal,
-  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<ChangeOutcome, 'records'>,
-  verdicts: CheckVerdicts,
+  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> &
+    Pick<ChangeEvaluation, 'records'>,
+  verdicts: CheckEnforcementLevels,
 ): Promise<MinionComparison> {
   const { store, references, schemas, compatibility } = deps;
   let readGraph = createGraphReader(deps);
@@ -63,7 +64,7 @@ export async function compareMinions(
   let clock = await deps.clock.getCached();
   let checksReferences = await canBreakReferences();
   let checksSchemas = await canBreakSchemas();
-  let dependencies: PillarDependencies | undefined;
+  let dependencies: ValidationDependencies | undefined;
   if (!showsEffects && !checksReferences && !checksSchemas)
     return { effects: undefined, warnings: [], clock, dependencies };
   // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
@@ -72,11 +73,11 @@ export async function compareMinions(
   readGraph = createGraphReader(deps);
   checksReferences ||= await canBreakReferences();
   checksSchemas ||= await canBreakSchemas();
-  const onDependencies = (result: PillarDependencies) => {
+  const onDependencies = (result: ValidationDependencies) => {
     dependencies = result;
   };
-  let getCoverage: CoverageLookup | undefined;
-  const onCoverage = (result: CoverageLookup) => {
+  let getCoverage: CollectionCoverageLookup | undefined;
+  const onCoverage = (result: CollectionCoverageLookup) => {
     getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
@@ -100,7 +101,7 @@ export async function compareMinions(
 const storesWithOutlines = new WeakSet<Store>();
 
 /** Lets both checks share one read of the references. */
-function createGraphReader({ store, references }: EffectDeps): ReferenceCache {
+function createGraphReader({ store, references }: MinionComparisonDeps): ReferenceCache {
   let graph: Promise<ReferenceGraph> | undefined;
   const read = async () => {
     if (!storesWithOutlines.has(store) && !(await hasOutlines(store))) return createReferenceGraph();
@@ -114,7 +115,7 @@ function createGraphReader({ store, references }: EffectDeps): ReferenceCache {
 }
 
 async function touchesReferences(references: ReferenceCache, records: readonly RecordChange[]) {
-  const pillars = filterByKind(records, 'pillar');
+  const pillars = filterChangesByKind(records, 'pillar');
   const writtenPillars = listMinionFacingPillars(pillars);
   if (writtenPillars.length === 0) return false;
   if (pillars.some(({ after }) => after !== undefined && findReferenceTargets(after)?.length !== 0))
@@ -127,9 +128,9 @@ async function touchesReferences(references: ReferenceCache, records: readonly R
 }
 
 async function touchesSchemas(store: Store, references: ReferenceCache, records: readonly RecordChange[]) {
-  if (filterByKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
+  if (filterChangesByKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
   const movesScopes = records.some(changesScopes);
-  const writtenNames = listAffectedNames(listMinionFacingPillars(filterByKind(records, 'pillar')));
+  const writtenNames = listAffectedNames(listMinionFacingPillars(filterChangesByKind(records, 'pillar')));
   if ((!movesScopes && writtenNames.length === 0) || !(await store.hasSchemas())) return false;
   if (movesScopes || writtenNames.includes(EVERY_NAME)) return true;
   for await (const names of batchKeys(findReachableNames([await references()], 'referrers', writtenNames)))

@@ -1,4 +1,4 @@
-import type { Actor, ChangeRequest, EntryPoint } from '../estate/pipeline-types.ts';
+import type { Actor, ChangeEntryPoint, ChangeRequest } from '../estate/pipeline-types.ts';
 
 /**
  * What happens if a check finds a problem. `warn` turns it into a warning. `report` allows the change silently, so only
@@ -6,11 +6,11 @@ import type { Actor, ChangeRequest, EntryPoint } from '../estate/pipeline-types.
  */
 type Verdict = 'refuse' | 'warn' | 'report' | 'skip';
 /** By the name of the check. A check that is not listed refuses. */
-export type CheckVerdicts = Readonly<Partial<Record<string, Verdict>>>;
+export type CheckEnforcementLevels = Readonly<Partial<Record<string, Verdict>>>;
 
 export type EntryPointRules = {
   changes: string;
-  except?: CheckVerdicts;
+  except?: CheckEnforcementLevels;
   /** `--force` and `--emergency` waive no check. */
   waivesNothing?: true;
   /** Which pillars with a name that controls Salt need its permission: `written` exempts deleting and moving away. */
@@ -29,11 +29,11 @@ export type EntryPointRules = {
   isAutomatic?: true;
 };
 
-const REPORT: CheckVerdicts = { references: 'report', schemas: 'report', certificates: 'report' };
-const SKIP: CheckVerdicts = { references: 'skip', schemas: 'skip', certificates: 'skip' };
+const REPORT: CheckEnforcementLevels = { references: 'report', schemas: 'report', certificates: 'report' };
+const SKIP: CheckEnforcementLevels = { references: 'skip', schemas: 'skip', certificates: 'skip' };
 
 /** Everything that differs between entry points. docs/reference/checks.md is generated from this table. */
-export const ENTRY_POINTS: Readonly<Record<EntryPoint, EntryPointRules>> = {
+export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRules>> = {
   pillar: {
     changes: 'writing, deleting, renaming, moving or restoring pillars',
     saltNames: 'all',
@@ -105,20 +105,20 @@ export function getEntryPointRules({
   bulk,
   proposal,
 }: Pick<ChangeRequest, 'door' | 'bulk' | 'proposal'>) {
-  return { ...ENTRY_POINTS[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
+  return { ...ENTRY_POINT_RULES[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
 }
 
 /** Whether a check refuses changes at this entry point, unless it is waived. */
-export function isCheckEnforced(entryPoint: EntryPoint, check: string): boolean {
-  return ENTRY_POINTS[entryPoint].except?.[check] === undefined;
+export function isCheckEnforced(entryPoint: ChangeEntryPoint, check: string): boolean {
+  return ENTRY_POINT_RULES[entryPoint].except?.[check] === undefined;
 }
 
 /** `force` waives the reference and certificate checks, and an emergency also waives the schema check. */
-export function getVerdicts(
-  entryPoint: EntryPoint,
+export function getCheckEnforcementLevels(
+  entryPoint: ChangeEntryPoint,
   { way, force }: Pick<Actor, 'way' | 'force'>,
-): CheckVerdicts {
-  const { except, waivesNothing } = ENTRY_POINTS[entryPoint];
+): CheckEnforcementLevels {
+  const { except, waivesNothing } = ENTRY_POINT_RULES[entryPoint];
   const isEmergency = way === 'emergency' && !waivesNothing;
   const forcibleVerdict = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
   return {

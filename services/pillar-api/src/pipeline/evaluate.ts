@@ -5,25 +5,25 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { Estate } from '../estate/estate.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
-  filterByKind,
-  type PillarChange,
+  filterChangesByKind,
+  type PillarRecordChange,
 } from '../estate/pipeline-types.ts';
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
-import { canBreakMerges, toForceDenial } from './checks/permissions.ts';
+import { canForceBreakingChange, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
-import { computeBasis, joinBases } from './claims.ts';
-import { compareMinions, type EffectDeps } from './compare.ts';
-import { getEntryPointRules, getVerdicts, isCheckEnforced } from './entry-points.ts';
+import { computeWriteBasis, mergeWriteBases } from './claims.ts';
+import { compareMinions, type MinionComparisonDeps } from './compare.ts';
+import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
-import { completeGrains } from './grains.ts';
-import { completeMemberships } from './memberships.ts';
-import { completeDeletions } from './pillar-deletions.ts';
-import { compareRecords } from './records.ts';
+import { addGrainChangeEffects } from './grains.ts';
+import { addRuleMembershipChanges } from './memberships.ts';
+import { addGeneratedValueDeletions } from './pillar-deletions.ts';
+import { buildRecordChanges } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
 
-export type EvaluateDeps = EffectDeps & ChangeCheckDeps;
+export type EvaluateDeps = MinionComparisonDeps & ChangeCheckDeps;
 
 /** How long an emergency waits to find out which checks it would have failed. */
 const SKIPPED_CHECKS_TIMEOUT_MS = 10_000;
@@ -36,13 +36,13 @@ export async function evaluateChange(
   deps: EvaluateDeps,
   change: ChangeRequest,
   isRepeat: boolean,
-): Promise<ChangeOutcome> {
+): Promise<ChangeEvaluation> {
   const { previewed } = change;
   let outcome = isRepeat ? undefined : previewed;
   if (outcome === undefined) {
     const checked =
       (getEntryPointRules(change).keepsMembers && previewed) || (await checkRecords(deps, change));
-    outcome = await checkMinions(deps, { ...change, showsEffects: false }, checked);
+    outcome = await checkEffectsOnMinions(deps, { ...change, showsEffects: false }, checked);
   }
   return { ...outcome, events: combineEvents(change, outcome) };
 }
@@ -51,27 +51,31 @@ export async function evaluateChange(
  * Completes a change, compares its records, and checks them.
  * @throws ColonnadeError for a record that is invalid, or that the actor may not write
  */
-export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): Promise<ChangeOutcome> {
+export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): Promise<ChangeEvaluation> {
   const { store } = deps;
   const { isComplete, pinsMembers } = getEntryPointRules(change);
   const { known, bulk: { records: streamedRecords } = {} } = change;
-  const mutations = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
+  const mutations = isComplete ? change.mutations : await addGeneratedValueDeletions(store, change.mutations);
   const ruleBasis = await readRuleBasis(deps, change);
-  const { minions, ...completed } = await completeMemberships(store, mutations, change);
-  const records = streamedRecords ?? (await compareRecords(store, completed.mutations, { known, minions }));
+  const { minions, ...completed } = await addRuleMembershipChanges(store, mutations, change);
+  const records =
+    streamedRecords ?? (await buildRecordChanges(store, completed.mutations, { known, minions }));
   // A planner has already passed its records to `checkRecord`.
   const unchecked = { ...completed, records: streamedRecords ? [] : records, effects: undefined };
   const results = await runChangeChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
-  const grains = await completeGrains(deps, completed.mutations);
+  const grains = await addGrainChangeEffects(deps, completed.mutations);
   return {
     ...completed,
     ...results,
     ...grains,
     records,
-    pillars: filterByKind(records, 'pillar'),
+    pillars: filterChangesByKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
     events: [...grains.events, ...(isComplete ? [] : deriveEvents({ records }))],
-    basis: joinBases(grains.basis, pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis),
+    basis: mergeWriteBases(
+      grains.basis,
+      pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis,
+    ),
     effects: undefined,
     isForced: false,
     held: [],
@@ -92,18 +96,18 @@ export async function checkRecord(
  * Compares the minions before and after the change, and checks them.
  * @throws ColonnadeError as for `findEffects`
  */
-export async function checkMinions(
+export async function checkEffectsOnMinions(
   deps: EvaluateDeps,
   change: ChangeRequest,
-  outcome: ChangeOutcome,
-): Promise<ChangeOutcome> {
+  outcome: ChangeEvaluation,
+): Promise<ChangeEvaluation> {
   const { door, actor } = change;
   const { hasNoCaller, claimsAll, pinsMembers } = getEntryPointRules(change);
   const fullWrite = withRuleMemberships(outcome);
-  const waivedVerdicts = getVerdicts(door, actor);
+  const waivedVerdicts = getCheckEnforcementLevels(door, actor);
   const isOverridden = isCheckEnforced(door, 'references') && waivedVerdicts.references !== 'refuse';
   const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
-  const isDenied = principal !== undefined && !(await canBreakMerges(principal, outcome.pillars));
+  const isDenied = principal !== undefined && !(await canForceBreakingChange(principal, outcome.pillars));
   const verdicts = isDenied
     ? ({ ...waivedVerdicts, references: 'refuse', certificates: 'refuse' } as const)
     : waivedVerdicts;
@@ -121,7 +125,7 @@ export async function checkMinions(
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
-  const basis = computeBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
+  const basis = computeWriteBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
   return {
     ...outcome,
     effects,
@@ -130,18 +134,18 @@ export async function checkMinions(
     warnings: [...outcome.warnings, ...warnings, ...results.warnings],
     isForced: actor.force && verdicts.references !== 'refuse',
     // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
-    basis: pinsMembers ? joinBases(basis, outcome.basis) : (basis ?? outcome.basis),
+    basis: pinsMembers ? mergeWriteBases(basis, outcome.basis) : (basis ?? outcome.basis),
   };
 }
 
 function buildCheckSubject(
   store: Estate['store'],
   { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal }: ChangeRequest,
-  { records, mutations, effects }: Pick<ChangeOutcome, 'records' | 'mutations' | 'effects'>,
+  { records, mutations, effects }: Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'>,
 ): CheckSubject {
   const { hasNoCaller, findsStored } = getEntryPointRules({ door, bulk, proposal });
   const principal = hasNoCaller ? undefined : (actingPrincipal ?? actor.request?.principal);
-  const findPillar = createPillarFinder(store, findsStored ? [] : filterByKind(records, 'pillar'));
+  const findPillar = createPillarFinder(store, findsStored ? [] : filterChangesByKind(records, 'pillar'));
   return {
     door,
     actor,
@@ -164,11 +168,15 @@ export async function describeSkippedChecks(
     onChecksFailed(error: unknown): void;
   },
   change: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
 ): Promise<string[]> {
   const signal = AbortSignal.timeout(SKIPPED_CHECKS_TIMEOUT_MS);
   const actor = { ...change.actor, way: 'write', force: false } as const;
-  const pendingOutcome = checkMinions(deps, { ...change, actor, signal, showsEffects: false }, outcome);
+  const pendingOutcome = checkEffectsOnMinions(
+    deps,
+    { ...change, actor, signal, showsEffects: false },
+    outcome,
+  );
   const result = await Promise.race([
     pendingOutcome.catch((error: unknown) => {
       deps.onChecksFailed(error);
@@ -187,7 +195,7 @@ export function withRuleMemberships({
   mutations,
   records,
   ruled,
-}: ChangeOutcome): Pick<ChangeOutcome, 'mutations' | 'records'> {
+}: ChangeEvaluation): Pick<ChangeEvaluation, 'mutations' | 'records'> {
   if (ruled.mutations.length === 0) return { mutations, records };
   return { mutations: [...mutations, ...ruled.mutations], records: [...records, ...ruled.records] };
 }
@@ -198,7 +206,7 @@ export function withRuleMemberships({
  */
 function createPillarFinder(
   store: Estate['store'],
-  pillars: readonly PillarChange[],
+  pillars: readonly PillarRecordChange[],
 ): Estate['store']['findPillar'] {
   return async (tgtType, tgtId, name, pillarenv) => {
     const writtenPillar = pillars.find(

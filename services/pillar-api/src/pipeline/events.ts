@@ -6,11 +6,11 @@ import {
   buildPillarMovedEvent,
 } from '../estate/estate-events.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
-  filterByKind,
-  type MinionChange,
-  type PillarChange,
+  filterChangesByKind,
+  type MinionRecordChange,
+  type PillarRecordChange,
 } from '../estate/pipeline-types.ts';
 import { getEntryPointRules } from './entry-points.ts';
 
@@ -18,7 +18,7 @@ import { getEntryPointRules } from './entry-points.ts';
  * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
  * them.
  */
-export function combineEvents({ events = [] }: ChangeRequest, outcome: ChangeOutcome): OutboxDraft[] {
+export function combineEvents({ events = [] }: ChangeRequest, outcome: ChangeEvaluation): OutboxDraft[] {
   return startsWithPillar(outcome) ? [...outcome.events, ...events] : [...events, ...outcome.events];
 }
 
@@ -26,27 +26,30 @@ export function combineEvents({ events = [] }: ChangeRequest, outcome: ChangeOut
  * Appends the events for rule-based memberships. An apply is the exception: it emits them before its collection
  * deletions and pillar changes. Subscribers may rely on both orderings.
  */
-export function withMembershipEvents(change: ChangeRequest, { events, ruled }: ChangeOutcome): OutboxDraft[] {
+export function withMembershipEvents(
+  change: ChangeRequest,
+  { events, ruled }: ChangeEvaluation,
+): OutboxDraft[] {
   const announcesMembersFirst = getEntryPointRules(change).announcesMembersFirst;
   const index = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
   const insertIndex = announcesMembersFirst && index >= 0 ? index : events.length;
   return [...events.slice(0, insertIndex), ...ruled.events, ...events.slice(insertIndex)];
 }
 
-export function deriveEvents(outcome: Pick<ChangeOutcome, 'records'>): OutboxDraft[] {
+export function deriveEvents(outcome: Pick<ChangeEvaluation, 'records'>): OutboxDraft[] {
   const { records } = outcome;
   const events = [
-    buildMinionEvents(filterByKind(records, 'minion')),
-    filterByKind(records, 'pillar').flatMap(buildPillarEvents),
+    buildMinionEvents(filterChangesByKind(records, 'minion')),
+    filterChangesByKind(records, 'pillar').flatMap(buildPillarEvents),
   ];
   return (startsWithPillar(outcome) ? events.reverse() : events).flat();
 }
 
-function startsWithPillar({ records: [first] }: Pick<ChangeOutcome, 'records'>): boolean {
+function startsWithPillar({ records: [first] }: Pick<ChangeEvaluation, 'records'>): boolean {
   return first?.kind === 'pillar';
 }
 
-function buildPillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {
+function buildPillarEvents({ before, after, isRestored }: PillarRecordChange): OutboxDraft[] {
   if (after === undefined) return before === undefined ? [] : [buildPillarEvent('pillar.deleted', before)];
   if (before === undefined) return [buildPillarEvent('pillar.created', after)];
   if (isRestored || (before.name === after.name && before.pillarenv === after.pillarenv))
@@ -60,7 +63,7 @@ function buildPillarEvents({ before, after, isRestored }: PillarChange): OutboxD
  * Builds the events for changed minions. Salt and hooks identify a minion by its ID, so a rename becomes a deletion
  * followed by a registration.
  */
-function buildMinionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
+function buildMinionEvents(minions: readonly MinionRecordChange[]): OutboxDraft[] {
   const deletion = minions.find(({ after }) => after === undefined);
   const moved = minions.find(({ after }) => after !== undefined && after.id === deletion?.before?.id)?.after;
   if (moved && deletion?.before) return [buildMinionMovedEvent(moved, deletion.before.master)];

@@ -4,14 +4,14 @@ import type { CommittedWrite } from '../estate/estate.ts';
 import { waitForTrialWrite } from '../estate/held-writes.ts';
 import {
   type ApprovalGate,
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeRequest,
   type EstateWrite,
-  filterByKind,
+  filterChangesByKind,
 } from '../estate/pipeline-types.ts';
 import type { MinionLifecycle } from '../minions/lifecycle.ts';
 import { commitChange } from './commit.ts';
-import { ENTRY_POINTS } from './entry-points.ts';
+import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { describeSkippedChecks } from './evaluate.ts';
 
 export type GatedCommitDeps = Parameters<typeof describeSkippedChecks>[0] & {
@@ -23,7 +23,7 @@ export type GatedCommitDeps = Parameters<typeof describeSkippedChecks>[0] & {
 export function createGatedCommit(
   deps: GatedCommitDeps,
   gate: ApprovalGate,
-): (change: ChangeRequest, outcome: ChangeOutcome) => Promise<CommittedWrite> {
+): (change: ChangeRequest, outcome: ChangeEvaluation) => Promise<CommittedWrite> {
   let haveHooksRun = false;
   return (change, outcome) => {
     const { door, actor, bulk, proposal } = change;
@@ -32,7 +32,7 @@ export function createGatedCommit(
         haveHooksRun = await runDeletionHooks(deps, change, outcome, clearance);
       return await commitChange(deps.store, change, outcome, clearance, extraWrite);
     };
-    if (ENTRY_POINTS[door].isAutomatic) return write({ isAutomatic: true });
+    if (ENTRY_POINT_RULES[door].isAutomatic) return write({ isAutomatic: true });
     if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
     // Leave rule-based memberships out of a proposal, because they are recomputed when it is applied.
     const { mutations, events, isForced, records } = outcome;
@@ -51,7 +51,7 @@ export function createGatedCommit(
 export function runTrialCommit(
   store: EstateStore,
   change: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
   clearance: ProtectionClearance,
 ) {
   return waitForTrialWrite(commitChange(store, change, outcome, { ...clearance, isTrial: true }));
@@ -64,11 +64,13 @@ export function runTrialCommit(
 async function runDeletionHooks(
   { store, lifecycle }: GatedCommitDeps,
   change: ChangeRequest,
-  outcome: ChangeOutcome,
+  outcome: ChangeEvaluation,
   clearance: ProtectionClearance,
 ): Promise<boolean> {
   const { request } = change.actor;
-  const minion = filterByKind(outcome.records, 'minion').find(({ after }) => after === undefined)?.before;
+  const minion = filterChangesByKind(outcome.records, 'minion').find(
+    ({ after }) => after === undefined,
+  )?.before;
   if (minion === undefined || request === undefined) return false;
   if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return false;
   const trial = await runTrialCommit(store, change, outcome, clearance);

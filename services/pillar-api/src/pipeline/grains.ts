@@ -14,21 +14,22 @@ import { hasOutlines } from '../effects/reference-cache.ts';
 import { GRAINS_TARGET } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
-import type { ChangeOutcome } from '../estate/pipeline-types.ts';
+import type { ChangeEvaluation } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { computeGrainsBasis } from './claims.ts';
-import type { EffectDeps } from './compare.ts';
+import type { MinionComparisonDeps } from './compare.ts';
 
-type Store = EffectDeps['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;
+type Store = MinionComparisonDeps['store'] &
+  Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;
 
 /**
  * Finds inventories that change a grain referenced by one of their minion's pillars. Protections apply to these
  * inventories, and their minions get a `minion.updated` event so that hooks and subscribers refresh them.
  */
-export async function completeGrains(
-  deps: EffectDeps & { store: Store },
+export async function addGrainChangeEffects(
+  deps: MinionComparisonDeps & { store: Store },
   mutations: readonly Mutation[],
-): Promise<Pick<ChangeOutcome, 'mutations' | 'events' | 'basis'>> {
+): Promise<Pick<ChangeEvaluation, 'mutations' | 'events' | 'basis'>> {
   const { store, references } = deps;
   const inventories = new Map(
     mutations.flatMap((mutation) =>

@@ -14,8 +14,8 @@ import {
 } from '../effects/simulate-mutations.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ChangeOutcome, ChangeRequest, MinionChange } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import type { ChangeEvaluation, ChangeRequest, MinionRecordChange } from '../estate/pipeline-types.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import {
   type MinionWithFacts,
   readAffectedMinions,
@@ -28,8 +28,8 @@ import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 
-type CompletedMemberships = Pick<ChangeOutcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
-  minions?: Map<string, MinionChange>;
+type CompletedMemberships = Pick<ChangeEvaluation, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
+  minions?: Map<string, MinionRecordChange>;
 };
 
 /** Whether a mutation can change which rules match a minion. */
@@ -41,7 +41,7 @@ function canChangeMemberships({ kind }: Mutation): boolean {
  * Adds the rule-based memberships that result from these mutations, so that both commit together. A batch cannot change
  * a minion twice, so if it already writes the minion, the memberships are folded into that mutation.
  */
-export async function completeMemberships(
+export async function addRuleMembershipChanges(
   store: Store,
   mutations: readonly Mutation[],
   { bulk, proposal, showsMatches = false }: Pick<ChangeRequest, 'bulk' | 'proposal' | 'showsMatches'>,
@@ -61,10 +61,10 @@ export async function completeMemberships(
     changedRules.size === 0 ? storedCollections : toSortedCollections(new Map([...before, ...changedRules])),
   );
   if (bulk && changedRules.size === 0 && !ruleSet.hasRules) return unchanged;
-  const matchedAt = changedRules.size === 0 ? undefined : (await readChanges(store)).clock;
+  const matchedAt = changedRules.size === 0 ? undefined : (await readClockAndChangedKeys(store)).clock;
 
   const { stored, written, factsByKey } = await readMutatedMinions(store, mutations);
-  const matches: NonNullable<ChangeOutcome['matches']>[number][] = [];
+  const matches: NonNullable<ChangeEvaluation['matches']>[number][] = [];
   const changes: ReturnType<typeof matchRules>[] = [];
   const match = (candidate: MinionWithFacts) => {
     const matched = matchRules(candidate, ruleSet);
@@ -86,7 +86,7 @@ export async function completeMemberships(
     const key = formatMinionKey(mutation.record);
     return { ...mutation, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
-  const minions = [...written].map(([key, minion]): [string, MinionChange] => {
+  const minions = [...written].map(([key, minion]): [string, MinionRecordChange] => {
     const ruleCollections = byRule.get(key);
     const facts = factsByKey.get(key);
     const { byRule: _, ...rest } = minion ?? {};

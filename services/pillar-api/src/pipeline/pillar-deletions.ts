@@ -1,13 +1,13 @@
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { getExistingPid } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readOwnPillars } from '../generated-values/find-slots.ts';
-import { isGenerated } from '../generated-values/slots.ts';
+import { readMinionScopePillars } from '../generated-values/find-slots.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 
 type Store = Estate['store'];
 
 /** Adds mutations to delete the generated values that a deleted minion would leave behind. */
-export async function completeDeletions(
+export async function addGeneratedValueDeletions(
   store: Store,
   mutations: readonly Mutation[],
 ): Promise<readonly Mutation[]> {
@@ -18,8 +18,8 @@ export async function completeDeletions(
     (mutation) => mutation === minion || getExistingPid(mutation) !== undefined,
   );
   const mutatedPids = new Set(mutations.map(getExistingPid));
-  const leftovers = (await readOwnPillars(store, minion)).filter(
-    (pillar) => isGenerated(pillar) && !mutatedPids.has(pillar.pid),
+  const leftovers = (await readMinionScopePillars(store, minion)).filter(
+    (pillar) => isMinionGeneratedPillar(pillar) && !mutatedPids.has(pillar.pid),
   );
   return mutations.toSpliced(index, 0, ...leftovers.map(toPillarDeletion));
 }

@@ -1,10 +1,10 @@
 import { ColonnadeError, collectionEnv } from '@colonnade/contracts';
-import { checkProtectedRules, findProtectionHits } from '@colonnade/estate-store';
+import { assertNoFactsInProtectedRules, findProtectionHits } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeProblem,
-  filterByKind,
+  filterChangesByKind,
   type RecordChange,
 } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -13,29 +13,29 @@ import { listMinionFacingPillars } from './records.ts';
 /**
  * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
  */
-export async function predictHolds(
+export async function predictProtectionHolds(
   store: Estate['store'],
   records: readonly RecordChange[],
-): Promise<Pick<ChangeOutcome, 'held' | 'faults'>> {
+): Promise<Pick<ChangeEvaluation, 'held' | 'faults'>> {
   const protections = records.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
-  const collectionChanges = filterByKind(records, 'collection');
+  const collectionChanges = filterChangesByKind(records, 'collection');
   const storedCollections = collectionChanges.length === 0 ? [] : await store.listCollections();
   const collections = new Map(storedCollections.map((collection) => [collection.id, collection]));
   for (const { id, after } of collectionChanges)
     if (after === undefined) collections.delete(id);
     else collections.set(id, after);
   // An import may write a minion twice: once itself, and once for its memberships by rule.
-  const minions = Map.groupBy(filterByKind(records, 'minion'), ({ master = '', id }) =>
+  const minions = Map.groupBy(filterChangesByKind(records, 'minion'), ({ master = '', id }) =>
     formatMinionKey({ master, id }),
   );
-  const schemas = filterByKind(records, 'schema').map(({ before, after }) => after ?? before);
+  const schemas = filterChangesByKind(records, 'schema').map(({ before, after }) => after ?? before);
   const schemaScopes = schemas.map((schema) =>
     schema?.collectionId === undefined ? 'base' : collectionEnv(schema.collectionId),
   );
   const touched = {
     scopes: new Set([
-      ...listMinionFacingPillars(filterByKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
+      ...listMinionFacingPillars(filterChangesByKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
       ...schemaScopes,
     ]),
     collections:
@@ -45,7 +45,7 @@ export async function predictHolds(
     ),
   };
   try {
-    checkProtectedRules(protections, [...collections.values()]);
+    assertNoFactsInProtectedRules(protections, [...collections.values()]);
   } catch (error) {
     if (error instanceof ColonnadeError) return { held: [], faults: [toProblem(error)] };
     throw error;

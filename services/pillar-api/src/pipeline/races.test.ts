@@ -13,12 +13,12 @@ import { fromPlain } from '@colonnade/value';
 import { computeRights } from '../auth/authenticate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEntryPoint,
+  type ChangeEvaluation,
   type ChangeRequest,
-  createNamedActor,
-  type EntryPoint,
+  createRequestlessActor,
 } from '../estate/pipeline-types.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
 import { createEstate } from './submit.ts';
@@ -32,9 +32,9 @@ const realStore = resources.use(
   await openSqliteStore({ path: `${resources.use(await tempDir('races')).path}/estate.sqlite` }),
 );
 
-const buildChange = (entryPoint: EntryPoint, ...mutations: Mutation[]): ChangeRequest => ({
+const buildChange = (entryPoint: ChangeEntryPoint, ...mutations: Mutation[]): ChangeRequest => ({
   door: entryPoint,
-  actor: createNamedActor('ann'),
+  actor: createRequestlessActor('ann'),
   mutations,
 });
 
@@ -59,7 +59,7 @@ function create(scope: string, name: string, plain: unknown): ChangeRequest {
 const remove = (pid: string) => buildChange('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
 
 function putMinion(
-  entryPoint: EntryPoint,
+  entryPoint: ChangeEntryPoint,
   id: string,
   collections: string[],
   expect?: 'absent',
@@ -298,11 +298,11 @@ test('the deletion hooks run once, even if they write a pillar and the change st
   const principal = { sub: 'ann', ...computeRights({ roles: ['editor'], scopedRoles: [] }, realStore) };
   const request = { principal } as NonNullable<ChangeRequest['actor']['request']>;
   await estate.submit(async () => {
-    const since = (await readChanges(realStore)).clock.tick;
+    const since = (await readClockAndChangedKeys(realStore)).clock.tick;
     const ending = { mutations: [{ kind: 'scope.requireUnchanged', pillarenv: 'base', since }] } as const;
     return {
       ...buildChange('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
-      actor: { ...createNamedActor('ann'), request },
+      actor: { ...createRequestlessActor('ann'), request },
       events: [{ type: 'minion.deleted', subject: '/masters/m/minions/a', data: null }],
       proposal: { ending },
     };
@@ -383,7 +383,7 @@ const SITE = [
   sendGrains('a', { site: 'fra' }, 'absent'),
   create('base', 'lb', refTo('colonnade:grains:site')),
 ];
-const summarizeRefresh = ({ mutations, events }: ChangeOutcome) => ({
+const summarizeRefresh = ({ mutations, events }: ChangeEvaluation) => ({
   isHarmless: mutations.every((mutation) => mutation.kind === 'inventory.put' && mutation.isHarmless),
   events: events.map(({ type }) => type),
 });

@@ -1,7 +1,7 @@
 // Turns mutations into the before and after of each record, which is what the rest of the pipeline reads.
 import {
   type CollectionRecord,
-  getDeferredStep,
+  getDeferredSecretStep,
   type MinionRecord,
   type Mutation,
   type PillarDraft,
@@ -20,8 +20,8 @@ import {
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import type {
   ChangeRequest,
-  MinionChange,
-  PillarChange,
+  MinionRecordChange,
+  PillarRecordChange,
   RecordChange,
   StoredRecord,
 } from '../estate/pipeline-types.ts';
@@ -32,7 +32,7 @@ type Store = Estate['store'];
 /** Records that have already been read. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
 type PreloadedRecords = Pick<ChangeRequest, 'known'> & {
   pillars?: ReadonlyMap<string, PillarRecord | undefined>;
-  minions?: ReadonlyMap<string, MinionChange> | undefined;
+  minions?: ReadonlyMap<string, MinionRecordChange> | undefined;
 };
 
 const GETTERS = {
@@ -47,7 +47,7 @@ const GETTERS = {
 } as const;
 
 /** Omits bookkeeping, conditions and rule-based memberships. A record that must be absent is not read. */
-export async function compareRecords(
+export async function buildRecordChanges(
   store: Store,
   mutations: readonly Mutation[],
   { known = [], minions = new Map(), ...preloaded }: PreloadedRecords = {},
@@ -86,11 +86,11 @@ export async function compareRecords(
 
   const records: RecordChange[] = [];
   for (const mutation of mutations) {
-    const asNew = compareRecord(mutation, undefined);
+    const asNew = buildRecordChange(mutation, undefined);
     if (asNew === undefined) continue;
     const completed =
       asNew.kind === 'minion' && minions.get(formatMinionKey(getRecordRef(mutation) as MinionRecord));
-    const record = isNew(mutation) ? asNew : compareRecord(mutation, await readBefore(asNew));
+    const record = isNew(mutation) ? asNew : buildRecordChange(mutation, await readBefore(asNew));
     records.push({ ...record, ...completed } as RecordChange);
   }
   return records;
@@ -100,7 +100,7 @@ export async function compareRecords(
  * The switch is exhaustive, so a new kind of mutation doesn't compile until it is listed here.
  * @param stored the record that the mutation replaces, which must be of the same kind
  */
-export function compareRecord(
+export function buildRecordChange(
   mutation: Mutation,
   stored: StoredRecord | undefined,
 ): RecordChange | undefined {
@@ -126,7 +126,7 @@ export function compareRecord(
         after,
         ...flags,
         purgesHistory,
-        deferred: getDeferredStep(mutation),
+        deferred: getDeferredSecretStep(mutation),
       };
     }
     case 'pillar.purgeHistory':
@@ -181,12 +181,12 @@ export function compareRecord(
 }
 
 /** Returns the before and after of the pillars that users wrote for minions, outside a task. */
-export function listMinionFacingPillars(pillars: readonly PillarChange[]): PillarDraft[] {
+export function listMinionFacingPillars(pillars: readonly PillarRecordChange[]): PillarDraft[] {
   return pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat()).filter(reachesMinions);
 }
 
 /** Whether minions may get other scopes. */
-export function movesMinions(records: readonly RecordChange[]): boolean {
+export function canChangeMinionScopes(records: readonly RecordChange[]): boolean {
   return records.some(({ kind }) => kind === 'minion' || kind === 'collection' || kind === 'master');
 }
 

@@ -7,7 +7,7 @@ import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { computeInventoryBasis, computeRuleBasis } from './claims.ts';
 import type { ClockCache } from './clock.ts';
-import { ENTRY_POINTS } from './entry-points.ts';
+import { ENTRY_POINT_RULES } from './entry-points.ts';
 
 /** Call this before reading the rules and inventories. A proposal needs the result only if it does change a rule. */
 export async function readRuleBasis(
@@ -19,7 +19,7 @@ export async function readRuleBasis(
       ? computeRuleBasis(await clock.read())
       : undefined;
   // Through any other entry point, a protection holds every inventory of its minions.
-  const inventoryPut = ENTRY_POINTS[door].passesHarmless
+  const inventoryPut = ENTRY_POINT_RULES[door].passesHarmless
     ? mutations.find((mutation) => mutation.kind === 'inventory.put')
     : undefined;
   if (inventoryPut === undefined || (await store.listProtections()).length === 0) return undefined;

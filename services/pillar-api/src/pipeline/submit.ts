@@ -1,22 +1,28 @@
 // The pipeline for every change to the estate. Each step is in a file of its own.
 import type { WriteOutcome } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import type { ApprovalGate, ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
+import type { ApprovalGate, ChangeEvaluation, ChangeRequest } from '../estate/pipeline-types.ts';
 import { type AfterCommitDeps, runAfterCommit } from './after-commit.ts';
 import { startCommitAttempts } from './attempts.ts';
 import { assertChecksPassed } from './checks/run.ts';
 import { createClockCache } from './clock.ts';
 import { writeBatch } from './commit.ts';
-import { checkMinions, checkRecord, checkRecords, evaluateChange, withRuleMemberships } from './evaluate.ts';
+import {
+  checkEffectsOnMinions,
+  checkRecord,
+  checkRecords,
+  evaluateChange,
+  withRuleMemberships,
+} from './evaluate.ts';
 import { createGatedCommit, type GatedCommitDeps, runTrialCommit } from './gated-commit.ts';
-import { predictHolds } from './predict-holds.ts';
+import { predictProtectionHolds } from './predict-holds.ts';
 import { createRetryLocks } from './retry-locks.ts';
 import { openStage } from './stage.ts';
 
 type Deps = Omit<GatedCommitDeps & AfterCommitDeps, 'clock'> & {
   createGate(estate: Pick<Estate, 'store' | 'write'>): ApprovalGate;
   /** Describes a write for a caller who asked. It runs before the commit, because it compares both states. */
-  describeWrite(change: ChangeRequest, outcome: ChangeOutcome): Promise<WriteOutcome | undefined>;
+  describeWrite(change: ChangeRequest, outcome: ChangeEvaluation): Promise<WriteOutcome | undefined>;
   /** The maximum number of mutations in one store transaction. */
   maxMutations: number;
 };
@@ -48,22 +54,22 @@ export function createEstate(baseDeps: Deps): Estate {
     }
   };
 
-  async function preview(change: ChangeRequest): Promise<ChangeOutcome> {
+  async function preview(change: ChangeRequest): Promise<ChangeEvaluation> {
     const checked = await checkRecords(deps, change);
     change.onRecords?.(checked);
     // Only the store can tell whether the records that a proposal touches have changed since it was made.
     const trialHolds = change.proposal && (await findHoldingProtections(change, checked));
-    const outcome = await checkMinions(deps, change, checked);
+    const outcome = await checkEffectsOnMinions(deps, change, checked);
     if (trialHolds !== undefined) return { ...outcome, held: trialHolds };
     if (!change.showsEffects && !change.showsMatches) return outcome;
-    const { held, faults } = await predictHolds(store, withRuleMemberships(outcome).records);
+    const { held, faults } = await predictProtectionHolds(store, withRuleMemberships(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
   async function findHoldingProtections(
     change: ChangeRequest,
-    outcome: ChangeOutcome,
-  ): Promise<ChangeOutcome['held']> {
+    outcome: ChangeEvaluation,
+  ): Promise<ChangeEvaluation['held']> {
     const { protections } = await runTrialCommit(store, change, outcome, {});
     return (await store.listProtections()).filter(({ id }) => protections.includes(id));
   }

@@ -2,7 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
   type ExplainResponse,
-  hooksMinionPolicies,
+  hooksGetMinionPolicyStatus,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -12,7 +12,7 @@ import { explainPolicies } from '@colonnade/policies';
  * Adds the order of policies to an explanation. A merger cannot do this, because it never sees previewed or past
  * values.
  */
-export function withPolicies(
+export function withPolicyOrder(
   explanation: ExplainResponse,
   { omit_values }: { omit_values: boolean },
 ): ExplainResponse {
@@ -36,7 +36,7 @@ export async function withGeneration(
   const { master, minion_id } = explanation;
   if ((await store.getMaster(master))?.serve !== 'generation') return explanation;
   const { generation } = await bus
-    .request(hooksMinionPolicies, { master, minion_id }, call)
+    .request(hooksGetMinionPolicyStatus, { master, minion_id }, call)
     .catch((error) => ({ generation: { error: toColonnadeError(error).message } }));
   return { ...explanation, generation };
 }

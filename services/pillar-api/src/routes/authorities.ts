@@ -1,4 +1,4 @@
-import { type Authority, ColonnadeError } from '@colonnade/contracts';
+import { type CertificateAuthority, ColonnadeError } from '@colonnade/contracts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import {
   findScopesUsingAuthority,
@@ -47,6 +47,6 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
   ];
 }
 
-function toAuthorityView({ name, hosts, names, state, bundle, expires_at_ms }: Authority) {
+function toAuthorityView({ name, hosts, names, state, bundle, expires_at_ms }: CertificateAuthority) {
   return { name, hosts, names, state, expires_at: toIsoTime(expires_at_ms), bundle };
 }

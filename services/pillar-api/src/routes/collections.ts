@@ -4,7 +4,7 @@ import {
   ColonnadeError,
   getErrorDetails,
   LIMITS,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type ScopeTarget,
 } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
@@ -89,7 +89,7 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         throw new ColonnadeError(
           'not_found',
           'there is no such collection',
-          missingRecordOptions('collection'),
+          missingRecordErrorOptions('collection'),
         );
       await requirePermissionOn(principal, permission, toScopeTarget(id));
       const isVisible = await createPermissionFilter(principal, permission);
@@ -156,7 +156,7 @@ async function buildCollection(
     throw new ColonnadeError(
       'unprocessable',
       'parent_id: no such collection',
-      missingRecordOptions('collection', 'parent_id'),
+      missingRecordErrorOptions('collection', 'parent_id'),
     );
   }
   if (body.owner !== undefined && body.owner !== parent.owner) {

@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
-import { type CallContext, restartCall } from '@colonnade/contracts';
-import type { DateWatch } from '@colonnade/service-kit/date-guard';
+import { type CallContext, withNewDeadline } from '@colonnade/contracts';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { OidcVerifier } from '../auth/oidc.ts';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
@@ -9,24 +9,24 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeStreams } from '../estate/live-feed/change-streams.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
-import type { ValueGenerator } from '../generated-values/generator.ts';
+import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
 import type { HealthExaminer } from '../health/examine.ts';
-import type { Idempotency } from '../http/idempotency.ts';
-import type { Kms } from '../kms/kms.ts';
-import type { StateEvidence } from '../minions/states/evidence.ts';
+import type { IdempotentRequestRunner } from '../http/idempotency.ts';
+import type { KmsClient } from '../kms/kms.ts';
+import type { StateReliabilityMonitor } from '../minions/states/evidence.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { RewrapWorker } from '../secrets/rewrap/worker.ts';
-import type { EventPacer } from '../service-events/pace.ts';
-import type { StreamCapacity } from '../service-events/stream-capacity.ts';
-import type { Subscriptions } from '../subscriptions/exchange.ts';
-import type { TaskIdentities } from '../tasks/task-identities.ts';
+import type { EventLoopPacer } from '../service-events/pace.ts';
+import type { StreamCapacityManager } from '../service-events/stream-capacity.ts';
+import type { ExchangeGateway } from '../subscriptions/exchange.ts';
+import type { TaskIdentityIssuer } from '../tasks/task-identities.ts';
 import type { Telemetry } from '../telemetry.ts';
 
 /** The dependencies of the routes. Each group of routes takes the ones it needs. */
 export type RouteDeps = SignInSetup & {
   estate: Estate;
-  kms: Kms;
-  dateGuard: DateWatch;
+  kms: KmsClient;
+  dateGuard: ExtendedDateGuard;
   bus: Pick<
     Bus,
     | 'request'
@@ -41,17 +41,17 @@ export type RouteDeps = SignInSetup & {
   eventRates: RateLimiter;
   /** The rate limit on all other requests. */
   rates: RateLimiter;
-  subscriptions: Subscriptions;
-  streamCapacity: StreamCapacity;
-  pace: EventPacer;
+  subscriptions: ExchangeGateway;
+  streamCapacity: StreamCapacityManager;
+  pace: EventLoopPacer;
   telemetry: Pick<
     Telemetry,
     'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'
   >;
-  idempotency: Idempotency;
+  idempotency: IdempotentRequestRunner;
   retention: HistoryRetention;
   rewrap: RewrapWorker;
-  generator: ValueGenerator;
+  generator: GeneratedValueScheduler;
   /** Undefined if no issuer is configured. */
   oidc: OidcVerifier | undefined;
   changes: ChangeStreams;
@@ -75,14 +75,14 @@ export type RouteDeps = SignInSetup & {
   schemas: SchemaEngine;
   eventSchemas: SchemaEngine;
   examine: HealthExaminer;
-  evidence: StateEvidence;
+  evidence: StateReliabilityMonitor;
   references: ReferenceCache;
-  identities: TaskIdentities;
+  identities: TaskIdentityIssuer;
 };
 
 /** An import or plan outlasts a request's time budget, so each of its calls to another service gets a fresh budget. */
 export function buildBulkDeps(deps: RouteDeps, call: CallContext) {
   const { requestBudgetMs, store, mongodbImportMaxMib } = deps.config;
   const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;
-  return { ...deps, maxMib, newCall: () => restartCall(requestBudgetMs, call) };
+  return { ...deps, maxMib, newCall: () => withNewDeadline(requestBudgetMs, call) };
 }

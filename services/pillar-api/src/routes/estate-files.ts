@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import {
-  AUDIT_COMMIT,
-  AUDIT_DIGEST,
-  AUDIT_REPOSITORY,
   BULK_MEDIA_TYPES,
   type CallContext,
+  COMMIT_ANNOTATION,
   ColonnadeError,
+  PLAN_DIGEST_ANNOTATION,
+  REPOSITORY_ANNOTATION,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { closeReplacedProposals } from '../approvals/cleanup.ts';
@@ -14,7 +14,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 import { applyFiles } from '../git/apply.ts';
-import { addExistingViolations } from '../git/existing-violations.ts';
+import { addExistingSchemaViolationNotes } from '../git/existing-violations.ts';
 import { type FilesPlanDeps, planFiles } from '../git/plan.ts';
 import { pullFiles } from '../git/pull.ts';
 import { openUploadedFiles } from '../git/read-files.ts';
@@ -39,7 +39,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
     const repository = id === undefined ? undefined : await estate.store.getRepository(id);
     const checked = check(repository);
     if (id === undefined) return { repository, checked };
-    annotateAudit({ [AUDIT_REPOSITORY]: id });
+    annotateAudit({ [REPOSITORY_ANNOTATION]: id });
     if (repository === undefined) throw new ColonnadeError('not_found', `there is no repository ${id}`);
     return { repository, checked };
   }
@@ -56,7 +56,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
     const { repository, checked: principal } = await authorizeRepository(head.repository, (record) =>
       authorize(caller, record),
     );
-    if (head.commit !== undefined) annotateAudit({ [AUDIT_COMMIT]: head.commit });
+    if (head.commit !== undefined) annotateAudit({ [COMMIT_ANNOTATION]: head.commit });
     return { readRest, request: { head, repository, principal, actor, signal: body.disconnectSignal } };
   }
 
@@ -77,10 +77,10 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
       const report = await enqueue(principal.rateKey, async () => {
         const plan = await planFiles(buildPlanDeps(deps, call), { ...request, records: await readRest() });
         return query.check === 'true'
-          ? await addExistingViolations(buildPlanDeps(deps, call), plan, request.signal)
+          ? await addExistingSchemaViolationNotes(buildPlanDeps(deps, call), plan, request.signal)
           : plan.report;
       });
-      annotateAudit({ [AUDIT_DIGEST]: report.digest });
+      annotateAudit({ [PLAN_DIGEST_ANNOTATION]: report.digest });
       return { body: report };
     }),
     implementStreamed(

@@ -2,7 +2,7 @@ import {
   type CallContext,
   ColonnadeError,
   EVENTS_STREAM,
-  hooksRetry,
+  hooksRetryServiceEvent,
   LIMITS,
   matchesEvent,
   parseEventSubject,
@@ -13,7 +13,7 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import { createDisconnectSignal } from '../http/client-disconnect.ts';
 import { implement, type Route } from '../http/route.ts';
-import { identifySender } from '../service-events/accept.ts';
+import { identifySendingService } from '../service-events/accept.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { createPublishRoute, type PublishRouteDeps } from '../service-events/over-http.ts';
 import { tracePolledEvents } from '../subscriptions/trace.ts';
@@ -60,7 +60,7 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
       });
       if (message?.seq === seq) {
         const event = Buffer.from(message.payload).toString();
-        await bus.request(hooksRetry, { seq, subject: message.subject, event }, call);
+        await bus.request(hooksRetryServiceEvent, { seq, subject: message.subject, event }, call);
       } else await retryRemovedEvent(bus, seq, call);
       return {};
     }),
@@ -75,7 +75,7 @@ async function retryRemovedEvent(bus: RouteDeps['bus'], seq: number, call: CallC
   if (seq > (await bus.readStreamBounds(SERVICE_EVENTS_STREAM)).lastSeq)
     throw new ColonnadeError('not_found', 'no service event has this number');
   try {
-    await bus.request(hooksRetry, { seq }, call);
+    await bus.request(hooksRetryServiceEvent, { seq }, call);
   } catch (cause) {
     // An older hook-runner keeps no copy, and rejects a request that does not include the event.
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
@@ -88,7 +88,7 @@ async function retryRemovedEvent(bus: RouteDeps['bus'], seq: number, call: CallC
 
 function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
   const resolveSubscriber = async (principal: Principal) =>
-    requireSubscriber((await identifySender(estate, principal)).service);
+    requireSubscriber((await identifySendingService(estate, principal)).service);
   return [
     implement('POST /events/next', async ({ principal, body = {} }, reply) => {
       const { limit = 10, wait_s: waitS = 0 } = body;

@@ -6,21 +6,21 @@ import {
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
-import type { EntryPoint } from '../estate/pipeline-types.ts';
+import type { ChangeEntryPoint } from '../estate/pipeline-types.ts';
 import { previewWarnings } from '../estate/preview-warnings.ts';
-import { explainNow, explainPast } from '../explain/explain.ts';
-import { describeLayers } from '../explain/layers.ts';
+import { explainCurrentPillar, explainPastPillar } from '../explain/explain.ts';
+import { addLayerDetails } from '../explain/layers.ts';
 import {
   buildPreviewMutations,
   type ResolvedPreviewChange,
   requireCollections,
   resolvePreviewChanges,
 } from '../explain/preview-changes.ts';
-import { buildMoveMutations, computePlacementAfterMove } from '../explain/preview-move.ts';
+import { buildCollectionMoveMutations, computeMembershipsAfterMove } from '../explain/preview-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
-import { withGeneration, withPolicies } from '../policies/explain.ts';
+import { withGeneration, withPolicyOrder } from '../policies/explain.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** An empty `former` value, which lets a merger explain a minion that is not registered. */
@@ -33,10 +33,10 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
 export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
   const buildDeps = (call: CallContext) => ({ store: estate.store, bus, call });
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
-    const body = withPolicies(explanation, toExplainRequest(query));
+    const body = withPolicyOrder(explanation, toExplainRequest(query));
     return {
       body:
-        query.layers === 'show' ? await describeLayers(estate.store, body, query.values === 'omit') : body,
+        query.layers === 'show' ? await addLayerDetails(estate.store, body, query.values === 'omit') : body,
     };
   };
   return [
@@ -44,11 +44,14 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
     implement('GET /explain', async ({ query: { at, ...query }, call }) => {
       const noChanges = async () => [];
       if (at === undefined) {
-        const current = await explainNow(buildDeps(call), toExplainRequest(query), noChanges);
+        const current = await explainCurrentPillar(buildDeps(call), toExplainRequest(query), noChanges);
         return respond(query, await withGeneration(current, buildDeps(call)));
       }
       const moment = /^\d+$/u.test(at) ? Number(at) : at;
-      return respond(query, await explainPast(buildDeps(call), toExplainRequest(query), noChanges, moment));
+      return respond(
+        query,
+        await explainPastPillar(buildDeps(call), toExplainRequest(query), noChanges, moment),
+      );
     }),
     // Explains the pillar with unsaved changes or hypothetical memberships applied.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
@@ -70,12 +73,16 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
         ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_MEMBERSHIPS }),
-        ...(moved && { former: await computePlacementAfterMove(estate.store, rest, moved) }),
+        ...(moved && { former: await computeMembershipsAfterMove(estate.store, rest, moved) }),
       };
       const explanation = await (at === undefined
-        ? explainNow(buildDeps(call), request, resolveChanges)
-        : explainPast(buildDeps(call), request, resolveChanges, at));
-      const findWarnings = async (entryPoint: EntryPoint, mutations: Mutation[], warningScopes?: string[]) =>
+        ? explainCurrentPillar(buildDeps(call), request, resolveChanges)
+        : explainPastPillar(buildDeps(call), request, resolveChanges, at));
+      const findWarnings = async (
+        entryPoint: ChangeEntryPoint,
+        mutations: Mutation[],
+        warningScopes?: string[],
+      ) =>
         mutations.length === 0
           ? []
           : await previewWarnings(estate, principal.sub, {
@@ -89,7 +96,7 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const warnings: string[] = [];
       if (at === undefined) {
         warnings.push(...(membershipPreview?.warnings ?? []));
-        const moveMutations = moved ? await buildMoveMutations(estate.store, moved) : [];
+        const moveMutations = moved ? await buildCollectionMoveMutations(estate.store, moved) : [];
         warnings.push(...(await findWarnings('membership', moveMutations)));
         const pillarMutations = await buildPreviewMutations(estate.store, previewChanges);
         warnings.push(...(await findWarnings('pillar', pillarMutations, minionScopes)));

@@ -1,13 +1,13 @@
 import {
-  hooksGenerate,
-  hooksGeneration,
-  hooksGenerations,
+  hooksGenerationProgress,
+  hooksGetGeneration,
+  hooksGetMinionPolicyStatus,
   hooksHistory,
   hooksList,
-  hooksMinionPolicies,
+  hooksListGenerations,
   hooksPolicyDiff,
-  hooksProgress,
-  hooksTry,
+  hooksRequestGeneration,
+  hooksRunManually,
   toColonnadeError,
 } from '@colonnade/contracts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
@@ -20,29 +20,29 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
   return [
     // Responds as soon as the request is stored, without waiting for the generation to run.
     implement('POST /generations', async ({ body, call }) => {
-      await bus.request(hooksGenerate, { all: body?.all ?? false }, call);
+      await bus.request(hooksRequestGeneration, { all: body?.all ?? false }, call);
       return {};
     }),
     implement('GET /generations', async ({ query, call }) => {
-      const { generations, next } = await bus.request(hooksGenerations, toPageRequest(query), call);
+      const { generations, next } = await bus.request(hooksListGenerations, toPageRequest(query), call);
       return { body: { items: generations, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /generations/:id', async ({ params, call }) => ({
-      body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((error) => {
+      body: await bus.request(hooksGetGeneration, { ...params, explained: true }, call).catch((error) => {
         // hook-runner 0.1 rejects the `explained` field.
         if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return bus.request(hooksGeneration, params, call);
+        return bus.request(hooksGetGeneration, params, call);
       }),
     })),
     implement('GET /generations/current', async ({ call }) => ({
-      body: await bus.request(hooksProgress, {}, call),
+      body: await bus.request(hooksGenerationProgress, {}, call),
     })),
     // The diff contains plain values from all of the minion's scopes, so it needs the permission for the whole estate.
     implement('GET /masters/:master/minions/:id/policies/diff', async ({ params: { master, id }, call }) => ({
       body: await bus.request(hooksPolicyDiff, { master, minion_id: id }, call),
     })),
     implement('GET /masters/:master/minions/:id/policies', async ({ params: { master, id }, call }) => ({
-      body: await bus.request(hooksMinionPolicies, { master, minion_id: id }, call),
+      body: await bus.request(hooksGetMinionPolicyStatus, { master, minion_id: id }, call),
     })),
     implement('GET /hooks', async ({ query, call }) => {
       const { events } = await bus.request(hooksList, {}, call);
@@ -66,7 +66,7 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       const advice = 'see "colonnade hooks history"';
       return {
         body: await waitForHooks(call, advice, (extendedCall) =>
-          bus.request(hooksTry, request, extendedCall),
+          bus.request(hooksRunManually, request, extendedCall),
         ),
       };
     }),

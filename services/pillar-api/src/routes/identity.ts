@@ -15,9 +15,9 @@ import { toIsoTime } from '../estate/view-fields.ts';
 import { recordAcceptedKey } from '../http/host-rate-keys.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import { recordCredential } from '../identity/credentials.ts';
+import { recordCredentialMetadata } from '../identity/credentials.ts';
 import { readWorkloadPillars } from '../identity/workload-pillars.ts';
-import { listTaskDeliveries, requireTaskDelivery } from '../tasks/deliveries.ts';
+import { listTaskTokenDeliveries, requireTaskTokenDelivery } from '../tasks/deliveries.ts';
 import { toIdentityTokenView } from '../tasks/task-identities.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -26,7 +26,7 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
   // Renewals count too, in case an earlier release enrolled the host, or the first record was lost.
   const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
-    void recordCredential(estate.store, telemetry, {
+    void recordCredentialMetadata(estate.store, telemetry, {
       ...workload,
       id,
       kind: 'identity',
@@ -35,18 +35,23 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
   };
   return [
     implement('GET /identity', async ({ principal }) => {
-      const { sub, workload, sid = null, jti, expiresAtMs } = requireIdentity(principal).identity;
+      const { sub, workload, sid = null, jti, expiresAtMs } = requireWorkloadIdentity(principal).identity;
       return { body: { sub, workload, sid, jti, expires_at: toIsoTime(expiresAtMs) } };
     }),
     implement('POST /identity/renew', async ({ principal, body: { task, ...body } = {}, call }) => {
-      const { identity, token } = requireIdentity(principal);
+      const { identity, token } = requireWorkloadIdentity(principal);
       if (task !== undefined) {
         if (Object.keys(body).length > 0)
           throw new ColonnadeError('unprocessable', 'task: must be the only field', { field: 'task' });
-        const delivery = await requireTaskDelivery(estate.store, requireMasterId(identity.workload), task);
+        const delivery = await requireTaskTokenDelivery(
+          estate.store,
+          requireMasterId(identity.workload),
+          task,
+        );
         return { body: toIdentityTokenView(await kms.deliverTask({ token, ...delivery }, call)) };
       }
-      if (body.minion !== undefined) await requireOwnMinion(estate, identity.workload, body.minion);
+      if (body.minion !== undefined)
+        await requireMinionOfCallingMaster(estate, identity.workload, body.minion);
       else recordUse(identity.workload, identity.sid);
       return { body: toIdentityTokenView(await kms.renewWorkload({ token, ...body }, call)) };
     }),
@@ -76,29 +81,29 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
       return { body: toIdentityTokenView(issued) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
-      const { identity, token } = requireIdentity(principal);
+      const { identity, token } = requireWorkloadIdentity(principal);
       const { workload } = identity;
       return {
         body: await readWorkloadPillars({ estate, kms }, workload, token, listWorkloadScopes(workload), call),
       };
     }),
     implement('GET /identity/minions', async ({ principal, query }) => {
-      const master = requireMasterId(requireIdentity(principal).identity.workload);
+      const master = requireMasterId(requireWorkloadIdentity(principal).identity.workload);
       const { rows, next } = await estate.store.listMinions({ master }, parsePageOptions(query));
       const items = rows.map(({ id, collections }) => ({ id, collections: [...collections] }));
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /identity/tasks', async ({ principal, query }) => {
-      const deliveries = await listTaskDeliveries(
+      const deliveries = await listTaskTokenDeliveries(
         estate.store,
-        requireMasterId(requireIdentity(principal).identity.workload),
+        requireMasterId(requireWorkloadIdentity(principal).identity.workload),
       );
       const { rows, next } = slicePage(deliveries, parsePageOptions(query), ({ id }) => id);
       return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
     implement('GET /identity/minions/:id/pillars', async ({ principal, params, call }) => {
-      const { identity, token } = requireIdentity(principal);
-      const { master, id } = await requireOwnMinion(estate, identity.workload, params.id);
+      const { identity, token } = requireWorkloadIdentity(principal);
+      const { master, id } = await requireMinionOfCallingMaster(estate, identity.workload, params.id);
       const scopes = [{ tgtType: 'minion', tgtId: id, pillarenv: minionEnv(id, master) }] as const;
       return { body: await readWorkloadPillars({ estate, kms }, identity.workload, token, scopes, call) };
     }),
@@ -109,7 +114,10 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
  * Returns the caller's workload identity and token.
  * @throws ColonnadeError `forbidden` if the caller is not a workload
  */
-export function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
+export function requireWorkloadIdentity({ workload }: Principal): {
+  identity: WorkloadIdentity;
+  token: string;
+} {
   if (workload?.kind === 'identity') return workload;
   throw new ColonnadeError('forbidden', 'this operation needs the identity token of a workload');
 }
@@ -123,7 +131,7 @@ function requireMasterId(workload: Workload): string {
  * Finds a minion that belongs to the calling master.
  * @throws ColonnadeError `forbidden` | `not_found`
  */
-export async function requireOwnMinion(estate: Estate, workload: Workload, id: string) {
+export async function requireMinionOfCallingMaster(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(requireMasterId(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
   return minion;

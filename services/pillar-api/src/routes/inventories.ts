@@ -1,11 +1,11 @@
 import {
-  AUDIT_UNCHANGED,
   ColonnadeError,
   clipText,
   decodeTree,
   encodeTree,
   LIMITS,
   type ScopeTarget,
+  UNCHANGED_INVENTORY_ANNOTATION,
   zInventoryFacts,
   type zInventoryView,
 } from '@colonnade/contracts';
@@ -55,7 +55,7 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
             'already_exists',
             'the minion is registered, so only_new keeps its inventory',
           );
-        if (isSame) annotateAudit({ [AUDIT_UNCHANGED]: 'true' });
+        if (isSame) annotateAudit({ [UNCHANGED_INVENTORY_ANNOTATION]: 'true' });
         const state = minion === undefined ? 'pending' : 'accepted';
         const expect = before === undefined ? 'absent' : undefined;
         const { clock, atMs } = await estate.submit({

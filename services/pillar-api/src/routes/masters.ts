@@ -4,7 +4,7 @@ import {
   ColonnadeError,
   type CredentialKind,
   LIMITS,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type Workload,
 } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
@@ -17,21 +17,26 @@ import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
-  type Credential,
-  readCredentials,
-  recordCredential,
+  type CredentialMetadata,
+  readCredentialMetadata,
+  recordCredentialMetadata,
   revokeExpiredCredentials,
 } from '../identity/credentials.ts';
 import { issueMasterToken, revokeIfWriteFails, toPartialDeleteError } from '../identity/master-tokens.ts';
 import { createRedisUser } from '../identity/redis-users.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { RouteDeps } from './deps.ts';
 import { toMasterView } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
 export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: RouteDeps): readonly Route[] {
   const recordIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
-    recordCredential(estate.store, telemetry, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
+    recordCredentialMetadata(estate.store, telemetry, {
+      master,
+      id,
+      kind,
+      expiresAtMs: Date.parse(expiresAt),
+    });
   const masters = createRecordHandlers(estate, {
     noun: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
@@ -73,7 +78,7 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     implement('GET /masters/:id', async (input) => {
       const master = await masters.find(input);
       const view = toMasterView(master, await estate.incarnation());
-      const credentials = await readCredentials(estate.store, master.tokenIds);
+      const credentials = await readCredentialMetadata(estate.store, master.tokenIds);
       return { body: { ...view, credentials: credentials.map(toCredentialView) } };
     }),
     implement(
@@ -131,7 +136,11 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
       const { jti } = input.params;
       const { id, tokenIds } = await masters.find(input);
       if (!tokenIds.includes(jti))
-        throw new ColonnadeError('not_found', 'the master has no such token', missingRecordOptions('token'));
+        throw new ColonnadeError(
+          'not_found',
+          'the master has no such token',
+          missingRecordErrorOptions('token'),
+        );
       // Revoke in crypto-kms first. If the second step fails, the token is already invalid and the call can be retried.
       await kms.revokeIdentity(input.principal, jti, input.call);
       await changeTokens(estate, input.actor, id, (latest) =>
@@ -185,11 +194,11 @@ function changeTokens(
 export async function requireMaster(estate: Estate, id: string): Promise<MasterRecord> {
   const master = await estate.store.getMaster(id);
   if (master === undefined)
-    throw new ColonnadeError('not_found', 'there is no such master', missingRecordOptions('master'));
+    throw new ColonnadeError('not_found', 'there is no such master', missingRecordErrorOptions('master'));
   return master;
 }
 
-export function toCredentialView({ id, kind, expiresAtMs, usedAtMs }: Credential) {
+export function toCredentialView({ id, kind, expiresAtMs, usedAtMs }: CredentialMetadata) {
   return {
     id,
     kind: kind ?? null,
@@ -235,7 +244,7 @@ const ENROLLMENT_LIFETIME_S = 3600;
  * workload.
  */
 export async function createEnrollment(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
   workload: Workload,
   expiresInS: number | undefined,

@@ -11,10 +11,10 @@ import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
-import { findOrphanedValues, readOwnPillars } from '../generated-values/find-slots.ts';
-import { isGenerated, wouldChangeCertificateNames } from '../generated-values/slots.ts';
+import { findOrphanedValues, readMinionScopePillars } from '../generated-values/find-slots.ts';
+import { isMinionGeneratedPillar, wouldChangeCertificateNames } from '../generated-values/slots.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { toPillarDeletion } from '../pipeline/pillar-deletions.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
@@ -47,8 +47,8 @@ export function minionMoveRoutes({ estate, kms }: RouteDeps): readonly Route[] {
       );
       const values = await relocateValues(kms, principal, pillars, to, call);
       const names = new Set(pillars.map(({ name }) => name));
-      const replaced = (await readOwnPillars(estate.store, to)).filter(
-        (pillar) => isGenerated(pillar) && names.has(pillar.name),
+      const replaced = (await readMinionScopePillars(estate.store, to)).filter(
+        (pillar) => isMinionGeneratedPillar(pillar) && names.has(pillar.name),
       );
       const { clock } = await estate.submit({
         door: 'minion',
@@ -84,7 +84,7 @@ async function checkDestination(
   if (existing === undefined) return undefined;
   if (
     getExplicitCollections(existing).length === 0 &&
-    (await readOwnPillars(estate.store, existing)).every(isGenerated)
+    (await readMinionScopePillars(estate.store, existing)).every(isMinionGeneratedPillar)
   )
     return existing;
   const message = `the minion ${master}/${id} already exists and has its own collections or pillars: delete or move those first`;
@@ -115,7 +115,7 @@ async function findPillarsToMove(estate: Estate, principal: Principal, minion: M
     batch.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
   const fitsInBatch = (batch: readonly PillarRecord[]) =>
     batch.length <= LIMITS.batchPillars && measureBytes(batch) <= LIMITS.batchBytes;
-  const allPillars = await readOwnPillars(estate.store, minion);
+  const allPillars = await readMinionScopePillars(estate.store, minion);
   const orphans = new Set(await findOrphanedValues(estate.store, allPillars));
   if (fitsInBatch(allPillars) && [...orphans].every(await createPermissionFilter(principal, 'secret:reveal')))
     return allPillars;
@@ -129,7 +129,7 @@ async function findPillarsToMove(estate: Estate, principal: Principal, minion: M
 }
 
 async function relocateValues(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
   pillars: readonly PillarRecord[],
   to: MinionKey,

@@ -16,14 +16,14 @@ import { checkPutPreconditions } from '../http/etag.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
-import { REGISTRAR } from '../minions/register-minion.ts';
+import { AUTO_REGISTRATION_AUTHOR } from '../minions/register-minion.ts';
 import {
   addMinionStatus,
   listMinionsWithStatus,
   redactErrorCause,
   type StatusQuery,
 } from '../minions/states/view.ts';
-import { warnIfUnplaced } from '../minions/unplaced.ts';
+import { warnIfOutsideExportedCollections } from '../minions/unplaced.ts';
 import type { RouteDeps } from './deps.ts';
 import { requireMaster } from './masters.ts';
 import { toMinionView } from './views.ts';
@@ -66,8 +66,8 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
           'register',
         );
         const placement = { master, id, collections: body.collections };
-        const isNew = before === undefined || before.registeredBy === REGISTRAR;
-        const unplacedCheck = isNew ? await warnIfUnplaced(estate.store, placement) : {};
+        const isNew = before === undefined || before.registeredBy === AUTO_REGISTRATION_AUTHOR;
+        const unplacedCheck = isNew ? await warnIfOutsideExportedCollections(estate.store, placement) : {};
         // Saving such a minion unchanged confirms that it needs no other collections, so the caller becomes its registrar.
         const isConfirmation =
           before &&
@@ -112,8 +112,8 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
     implement('GET /masters/:master/minions/:id', async (input) => {
       const result = await createHandlersFor(input.principal).get(input);
       const minion = result.body;
-      if (minion?.registered_by !== REGISTRAR) return result;
-      return { body: { ...minion, ...(await warnIfUnplaced(estate.store, minion)) } };
+      if (minion?.registered_by !== AUTO_REGISTRATION_AUTHOR) return result;
+      return { body: { ...minion, ...(await warnIfOutsideExportedCollections(estate.store, minion)) } };
     }),
     implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
       const states = await estate.store.readStates('minions', `${master}/${id}`);

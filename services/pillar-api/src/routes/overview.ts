@@ -1,7 +1,7 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import { listReferrers } from '../effects/referrers.ts';
-import { explainNow } from '../explain/explain.ts';
+import { explainCurrentPillar } from '../explain/explain.ts';
 import { forgetService } from '../health/optional-services.ts';
 import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
@@ -65,7 +65,7 @@ export function overviewRoutes({ estate, bus, examine }: RouteDeps): readonly Ro
     implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
       const { store } = estate;
       const request = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
-      const { scopes } = await explainNow({ store, bus, call }, request, async () => []);
+      const { scopes } = await explainCurrentPillar({ store, bus, call }, request, async () => []);
       const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
       const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
       const { rows, next } = await listRecentChanges(

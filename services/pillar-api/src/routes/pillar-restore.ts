@@ -10,14 +10,14 @@ import {
 import type { PillarDraft, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPastTargets } from '../auth/past-targets.ts';
+import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
-import { planRenewal } from '../generated-values/outlived-values.ts';
+import { planRegenerationOnRestore } from '../generated-values/outlived-values.ts';
 import { buildEtag, checkIfMatch, type Preconditions } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 import { assertChecksPassed } from '../pipeline/checks/run.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
@@ -45,7 +45,7 @@ export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;
         const value = await resolveRestoredValue(kms, principal, version, current, call);
         const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
-        const { draft, warnings, generate } = await planRenewal(estate.store, past);
+        const { draft, warnings, generate } = await planRegenerationOnRestore(estate.store, past);
         const buildChange = (record: PillarDraft): ChangeRequest => ({
           door: 'pillar',
           actor,
@@ -81,7 +81,7 @@ async function requirePastRights(
   version: PillarVersion,
   current: PillarRecord | PillarVersion,
 ): Promise<void> {
-  const pastTargets = createPastTargets(estate.store, principal);
+  const pastTargets = createPastTargetLocator(estate.store, principal);
   if ('op' in current)
     await requirePermissionOn(principal, 'pillar:write', await pastTargets.locateVersion(current));
   const source = await pastTargets.locateVersion(version);
@@ -143,7 +143,7 @@ function assertRestorable(version: PillarVersion, current: PillarRecord): void {
 
 /** Reuses the ciphertext only if it was encrypted for the same location and can still be decrypted there. */
 async function resolveRestoredValue(
-  kms: Kms,
+  kms: KmsClient,
   principal: Principal,
   version: PillarVersion,
   current: PillarContext,

@@ -1,21 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import {
-  AUDIT_PROPOSAL,
-  AUDIT_REVEALED_CLOCK,
-  AUDIT_REVEALED_FIELDS,
   ColonnadeError,
   hasOutline,
   type PillarCreate,
   type PillarView,
+  PROPOSAL_ANNOTATION,
+  REVEALED_CLOCK_ANNOTATION,
+  REVEALED_FIELDS_ANNOTATION,
   readOutline,
 } from '@colonnade/contracts';
 import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain, getValueType, type Value } from '@colonnade/value';
-import { GENERATED_PREFIX, valueToOutline } from '@colonnade/value/outline';
+import { GENERATED_PILLAR_PREFIX, valueToOutline } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPastTargets } from '../auth/past-targets.ts';
-import { requireNamePermission, requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { createPastTargetLocator } from '../auth/past-targets.ts';
+import { requirePermission, requirePermissionOn, requireSaltControlNamePermission } from '../auth/rights.ts';
 import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createFieldError } from '../estate/field-error.ts';
@@ -25,7 +25,7 @@ import { findOrphanedValues } from '../generated-values/find-slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
-import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
+import { findSecretFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
@@ -117,7 +117,7 @@ export function createPillarHandlers(estate: Estate, { takesGenerated = false } 
     view: toPillarView,
     target: (pillar) => pillar,
     checkChange(principal, pillar) {
-      requireNamePermission(principal, pillar.name);
+      requireSaltControlNamePermission(principal, pillar.name);
       if (!takesGenerated) rejectIfGenerated(pillar);
     },
     large: { getCursor: ({ pid }) => pid, getSizedValue: toDisplayContent },
@@ -233,8 +233,8 @@ function checkCreatedBy(body: PillarCreate, principal: Principal): void {
  * @throws ColonnadeError `unprocessable`
  */
 export function assertNameNotReserved(name: string): void {
-  if (!name.startsWith(GENERATED_PREFIX)) return;
-  const reason = `name: names that begin with ${GENERATED_PREFIX} are reserved for values created by !generate`;
+  if (!name.startsWith(GENERATED_PILLAR_PREFIX)) return;
+  const reason = `name: names that begin with ${GENERATED_PILLAR_PREFIX} are reserved for values created by !generate`;
   throw new ColonnadeError('unprocessable', reason, { field: 'name' });
 }
 
@@ -337,7 +337,9 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
       const outline = readOutline(pillar.value);
       if (outline !== undefined)
         return {
-          body: { type: await findFieldType(kms, pillar, outline, input.query.field ?? '', input.call) },
+          body: {
+            type: await findSecretFieldType(kms, pillar, outline, input.query.field ?? '', input.call),
+          },
         };
       const [type = null] = await fetchSecretTypes(
         kms,
@@ -359,12 +361,12 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
           `this pillar is not a secret: GET /pillars/${pid} shows its value`,
           { reason: 'not_secret' },
         );
-      annotateAudit({ [AUDIT_REVEALED_CLOCK]: String(clock) });
+      annotateAudit({ [REVEALED_CLOCK_ANNOTATION]: String(clock) });
       const { field } = input.query;
       const outline = readOutline(pillar.value);
       if (outline !== undefined) {
         const { value, ids } = await revealField(kms, input, pillar, outline, field ?? '');
-        if (ids.length <= MAX_AUDITED_FIELDS) annotateAudit({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
+        if (ids.length <= MAX_AUDITED_FIELDS) annotateAudit({ [REVEALED_FIELDS_ANNOTATION]: ids.join(' ') });
         return { body: { pid, name, value, clock } };
       }
       if (field !== undefined)
@@ -383,10 +385,10 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
  */
 async function findProposedPillar(deps: RouteDeps, principal: Principal, id: string, pid: string) {
   const { before, after, tick, since, isTransfer } = await readProposedPillar(deps, id, pid);
-  annotateAudit({ [AUDIT_PROPOSAL]: id });
+  annotateAudit({ [PROPOSAL_ANNOTATION]: id });
   for (const pillar of [before ?? after, after])
     await requirePermissionOn(principal, 'secret:reveal', pillar);
-  const pastTargets = createPastTargets(deps.estate.store, principal);
+  const pastTargets = createPastTargetLocator(deps.estate.store, principal);
   await requirePermissionOn(principal, 'secret:reveal', await pastTargets.locateAt(after, since));
   if (isTransfer) {
     // The source's ID may have been reused too. If retention has removed the version, its ancestors are unknown.

@@ -1,27 +1,34 @@
 import {
-  AUDIT_DIGEST,
-  AUDIT_PROPOSAL,
-  AUDIT_RESULT,
   ColonnadeError,
-  missingRecordOptions,
+  missingRecordErrorOptions,
+  PLAN_DIGEST_ANNOTATION,
+  PROPOSAL_ANNOTATION,
   type ProposalPlan,
   type ProposalView,
+  RESULT_ANNOTATION,
 } from '@colonnade/contracts';
 import { hasEnoughApprovals, type ProposalTransition, prepareApply } from '../approvals/apply.ts';
 import { findApplierRefusal, planWithCurrentRights } from '../approvals/current-rights.ts';
 import { canRunDeferredSteps } from '../approvals/deferred.ts';
 import { describeChanges } from '../approvals/describe.ts';
-import { createEmergencyReader, toReviewedProtection } from '../approvals/emergencies.ts';
+import {
+  createUnacknowledgedEmergencyReader,
+  omitUnacknowledgedAdditions,
+} from '../approvals/emergencies.ts';
 import { annotateHeldWrite } from '../approvals/gate.ts';
 import { buildProposalNotes } from '../approvals/notes.ts';
-import { buildOutdatedNotes, describeChangesFromBase, viewCurrentProposal } from '../approvals/outdated.ts';
+import {
+  buildOutdatedNotes,
+  describeChangesFromBase,
+  viewProposalWithFreshness,
+} from '../approvals/outdated.ts';
 import { getPersonName } from '../approvals/people.ts';
 import { createNotOpenError, type PlannedProposal, planProposal } from '../approvals/plan.ts';
 import {
   acknowledgeEmergency,
   buildProposalWrite,
   endProposal,
-  isWaiting,
+  isAwaitingReview,
   listAuthors,
   type Proposal,
   viewProposal,
@@ -38,9 +45,9 @@ import {
 import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { resolvePerson } from '../auth/person.ts';
-import { viewOutcome } from '../effects/coverage.ts';
+import { viewPlanOutcome } from '../effects/coverage.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
-import { createNamedActor } from '../estate/pipeline-types.ts';
+import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
 import { findDriftWarnings } from '../git/drift-warnings.ts';
@@ -55,7 +62,7 @@ type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
 export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, config, signInSettings } = deps;
   const enqueue = createRequestQueue();
-  const readEmergencies = createEmergencyReader(estate);
+  const readEmergencies = createUnacknowledgedEmergencyReader(estate);
   const getPermissionDeps = () => ({ store: estate.store, references: deps.references });
   const plan = (proposal: Proposal) =>
     enqueue(proposal.id, () =>
@@ -73,8 +80,12 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     const record = await estate.store.getProposal(id);
     const proposal = record && parseProposal(record);
     if (proposal === undefined || !isVisible(principal, proposal))
-      throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordOptions('proposal'));
-    annotateAudit({ [AUDIT_PROPOSAL]: id });
+      throw new ColonnadeError(
+        'not_found',
+        'there is no such proposal',
+        missingRecordErrorOptions('proposal'),
+      );
+    annotateAudit({ [PROPOSAL_ANNOTATION]: id });
     return {
       proposal,
       reviewer: { principal, signInSettings, person: await resolvePerson(estate.store, principal) },
@@ -104,7 +115,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   async function planAndAnnotate(proposal: Proposal, { person }: Reviewer) {
     const planned = await plan(proposal);
     const protections = planned.needs.map(({ protection }) => protection);
-    annotateAudit({ [AUDIT_DIGEST]: planned.digest });
+    annotateAudit({ [PLAN_DIGEST_ANNOTATION]: planned.digest });
     annotateHeldWrite(protections, person);
     return { planned, protections };
   }
@@ -122,7 +133,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         ({ changes }) => changes.map(({ scope, path }) => scope + path),
       );
       const items: ProposalView[] = [];
-      for (const proposal of rows) items.push(await viewCurrentProposal(estate.store, proposal));
+      for (const proposal of rows) items.push(await viewProposalWithFreshness(estate.store, proposal));
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /proposals/:id', async (input) => {
@@ -133,7 +144,9 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         proposal,
         config.compatibility,
       );
-      return { body: { ...(await viewCurrentProposal(estate.store, proposal)), written: writtenChanges } };
+      return {
+        body: { ...(await viewProposalWithFreshness(estate.store, proposal)), written: writtenChanges },
+      };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
@@ -161,7 +174,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         !(await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned)) &&
         (await canRunDeferredSteps(estate.store, input.principal, mutations));
       const view = toPlanView(planned, proposal, reviewer, canApply);
-      const outcomeView = viewOutcome(view.effects, planned.outcome);
+      const outcomeView = viewPlanOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
       const drift =
         outcomeView && proposal.repository === undefined
@@ -211,14 +224,14 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         const by = input.principal.sub;
         const resolution = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
         const closed = endProposal(proposal, 'closed', by, getCurrentReason(), resolution);
-        const finish = async () => annotateAudit({ [AUDIT_RESULT]: resolution });
+        const finish = async () => annotateAudit({ [RESULT_ANNOTATION]: resolution });
         const next = { ...transitionTo(closed, { type: 'proposal.closed', by }), finish };
         return findCloseRefusal(reviewer, proposal, proposal.protections) ?? next;
       }),
     ),
     implement('POST /proposals/:id/acknowledge', (input) =>
       updateProposal(input, async (proposal, reviewer) => {
-        if (proposal.state !== 'overridden' || !isWaiting(proposal))
+        if (proposal.state !== 'overridden' || !isAwaitingReview(proposal))
           return new ColonnadeError(
             'conflict',
             'this is not an emergency change, or it is already acknowledged',
@@ -226,7 +239,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         const by = input.principal.sub;
         const emergencies = await readEmergencies();
         const protections = proposal.protections.map((protection) =>
-          toReviewedProtection(protection, emergencies),
+          omitUnacknowledgedAdditions(protection, emergencies),
         );
         const ids = findAcknowledgeableProtections(
           reviewer,
@@ -248,7 +261,11 @@ function transitionTo(
 ): ProposalTransition {
   return {
     proposal,
-    change: { door: 'settings', actor: createNamedActor(event.by), ...buildProposalWrite(proposal, event) },
+    change: {
+      door: 'settings',
+      actor: createRequestlessActor(event.by),
+      ...buildProposalWrite(proposal, event),
+    },
   };
 }
 

@@ -7,7 +7,7 @@ import { buildEstateEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
-import { type Decoded, implement, type Route } from '../http/route.ts';
+import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** Routes for protections, which require approval for any change that affects certain minions. */
@@ -64,7 +64,10 @@ function buildProtectionChangedEvent(id: string, isDeleted: boolean) {
 }
 
 /** @throws ColonnadeError `unprocessable` */
-function draftProtection(id: string, body: Decoded<'PUT /protections/:id', 'body'>): ProtectionDraft {
+function draftProtection(
+  id: string,
+  body: DecodedOperationPart<'PUT /protections/:id', 'body'>,
+): ProtectionDraft {
   const distinct = (names: readonly string[] = []) => [...new Set(names)];
   const { collection, approvals = 1, via } = body;
   const approvers = distinct(body.approvers);

@@ -6,7 +6,7 @@ import { buildMoveAnnotations } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { requireListedEnv, resolveTarget } from '../estate/target.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { RouteDeps } from './deps.ts';
 import { assertNameNotReserved, createPillarHandlers, withExistingPillarPath } from './pillars.ts';
@@ -36,7 +36,7 @@ export function relocateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
 /** A pillar that is already at the destination gets no new version, so repeating a request changes nothing. */
 async function relocate(
   estate: Estate,
-  kms: Kms,
+  kms: KmsClient,
   { principal, actor, call }: Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'actor' | 'call'>,
   pillar: PillarRecord,
   { tgtType, tgtId, pillarenv, name }: PillarAddress,

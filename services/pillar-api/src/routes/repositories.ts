@@ -1,8 +1,8 @@
-import { ColonnadeError, missingRecordOptions, type zRepositoryView } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
-import { requireUpgraded } from '../estate/upgrade-checks.ts';
+import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
 import { requireRepositoryRead } from '../git/repository-permissions.ts';
 import { buildEtag } from '../http/etag.ts';
@@ -35,7 +35,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
     implement('PUT /review', async ({ principal, body: { enabled } }) => {
       if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
       recordAuditSummary(enabled ? 'enabled' : 'disabled');
-      if (enabled) await requireUpgraded(bus, 'review', 'would refuse the estate');
+      if (enabled) await requireServicesUpgraded(bus, 'review', 'would refuse the estate');
       await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'reviews.switch', isOn: enabled }],
@@ -65,7 +65,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
         throw new ColonnadeError(
           'not_found',
           'there is no such repository',
-          missingRecordOptions('repository'),
+          missingRecordErrorOptions('repository'),
         );
       return { body: toRepositoryView(record, await estate.incarnation()) };
     }),

@@ -1,4 +1,4 @@
-import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
@@ -71,7 +71,7 @@ export function revocationRoutes({
         throw new ColonnadeError(
           'not_found',
           'there is no such revocation',
-          missingRecordOptions('revocation'),
+          missingRecordErrorOptions('revocation'),
         );
       const mutations = [{ kind: 'token.delete', id, expect: record.tick }] as const;
       await estate.write({ by: principal.sub, mutations, events: [] });

@@ -3,7 +3,7 @@ import {
   ColonnadeError,
   formatQuantity,
   parseEnv,
-  restartCall,
+  withNewDeadline,
   type zScopeRestore,
   type zScopeRestored,
 } from '@colonnade/contracts';
@@ -14,18 +14,18 @@ import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor, ChangeRequest } from '../estate/pipeline-types.ts';
 import {
-  describeOutlivedValue,
-  findOutlivedValues,
-  planRenewal,
+  describeValueOutlivingMinion,
+  findValuesOutlivingMinion,
+  planRegenerationOnRestore,
 } from '../generated-values/outlived-values.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
   assertNoConflicts,
   loadRestorePart,
-  orderScopeChanges,
+  orderScopeRestoreChanges,
   type RestorePart,
-  type ScopeChange,
-  type ScopeChanges,
+  type ScopeRestoreChange,
+  type ScopeRestoreChanges,
 } from '../history/scope-changes.ts';
 import { buildEtag, checkIfMatch, type Preconditions, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -66,12 +66,12 @@ export function scopeRestoreRoutes({ estate, kms, config }: RouteDeps): readonly
       const since = readPreviewTick(conditions, pillarenv, clock);
       if (isFirst && part.next !== null) {
         await checkParts(estate, actor, deps, body, part);
-        deps.call = restartCall(config.requestBudgetMs, call);
+        deps.call = withNewDeadline(config.requestBudgetMs, call);
       }
       if (countChanges(changes) === 0) return buildResponse(body, part, { ...clock, tick: since });
       assertProposable(actor, part);
       assertNoConflicts(changes);
-      const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
+      const puts = await orderScopeRestoreChanges(deps, { pillarenv, at }, changes);
       const { remove } = changes;
       const buildChange = (mutations: readonly Mutation[]): ChangeRequest => ({
         door: 'pillar',
@@ -122,7 +122,7 @@ async function checkParts(
     if (changes.conflicts.length > 0) return;
     if (countChanges(changes) > 0) {
       assertProposable(actor, part);
-      const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
+      const puts = await orderScopeRestoreChanges(deps, { pillarenv, at }, changes);
       for (const mutation of await buildMutations(deps, changes.remove, puts))
         byPid.set(getExistingPid(mutation), mutation);
       states.push([...byPid.values()]);
@@ -178,16 +178,16 @@ function readPreviewTick(conditions: Preconditions, pillarenv: string, { incarna
   return matchedTick ?? tick;
 }
 
-function countChanges({ create, update, remove, conflicts }: ScopeChanges): number {
+function countChanges({ create, update, remove, conflicts }: ScopeRestoreChanges): number {
   return create.length + update.length + remove.length + conflicts.length;
 }
 
-async function findWarnings({ store }: Deps, { create, update }: ScopeChanges) {
+async function findWarnings({ store }: Deps, { create, update }: ScopeRestoreChanges) {
   const warnings: string[] = [];
   for (const { past } of [...create, ...update])
     warnings.push(
-      ...(await findOutlivedValues(store, past)).map((outlivedValue) =>
-        describeOutlivedValue(past.name, outlivedValue),
+      ...(await findValuesOutlivingMinion(store, past)).map((outlivedValue) =>
+        describeValueOutlivingMinion(past.name, outlivedValue),
       ),
     );
   return warnings.length === 0 ? undefined : warnings;
@@ -199,8 +199,8 @@ async function findWarnings({ store }: Deps, { create, update }: ScopeChanges) {
  */
 async function buildMutations(
   deps: Deps,
-  remove: ScopeChanges['remove'],
-  puts: readonly ScopeChange[],
+  remove: ScopeRestoreChanges['remove'],
+  puts: readonly ScopeRestoreChange[],
   shouldGenerate = false,
 ): Promise<Mutation[]> {
   const mutations = remove.map(
@@ -208,7 +208,15 @@ async function buildMutations(
   );
   for (const { past, current } of puts) {
     const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
-    const renewal = await planRenewal(deps.store, { pid, tgtType, tgtId, pillarenv, name, value, isSecret });
+    const renewal = await planRegenerationOnRestore(deps.store, {
+      pid,
+      tgtType,
+      tgtId,
+      pillarenv,
+      name,
+      value,
+      isSecret,
+    });
     const record =
       shouldGenerate && renewal.generate ? await renewal.generate(deps.kms, deps.call) : renewal.draft;
     mutations.push({ kind: 'pillar.restore', expectTick: current.tick, record });

@@ -2,16 +2,16 @@ import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   minionEnv,
-  type PillarList,
+  type PillarListRequest,
   type PillarSearchBody,
   TGT_TYPES,
 } from '@colonnade/contracts';
-import type { PillarFilter, PillarSearch } from '@colonnade/estate-store';
+import type { PillarFilter, PillarSearchFilter } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { completeScope } from '../history/find-scope.ts';
+import { addOwnerToCollectionScope } from '../history/find-scope.ts';
 import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
-import { type Decoded, implement, type Route } from '../http/route.ts';
-import { createReachReader, formatMinionKey } from '../minions/reach.ts';
+import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
+import { createPillarRecipientReader, formatMinionKey } from '../minions/reach.ts';
 import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 
@@ -34,7 +34,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       const isVisible = await createPermissionFilter(input.principal, input.permission);
       const { rows, next } = await fillPage(
         parsePageOptions(input.query),
-        await createReachReader(estate.store, pillar),
+        await createPillarRecipientReader(estate.store, pillar),
         ({ minion }) => isVisible({ tgtType: 'minion', tgtId: minion.id }),
         ({ minion }) => formatMinionKey(minion),
         () => null,
@@ -48,7 +48,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
     implement('POST /pillars/search', async (input) => {
       const { scopes } = input.body;
       const completedScopes = await Promise.all(
-        (scopes ?? []).map((scope) => completeScope(estate.store, scope)),
+        (scopes ?? []).map((scope) => addOwnerToCollectionScope(estate.store, scope)),
       );
       const search = toPillarSearch({
         ...input.body,
@@ -63,7 +63,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
   ];
 }
 
-function toPillarFilter(body: PillarList): PillarFilter {
+function toPillarFilter(body: PillarListRequest): PillarFilter {
   const isForMinion = body.minion_id !== undefined || body.master !== undefined;
   if (isForMinion && body.tgt_type === 'root') {
     const reason = 'tgt_type: root pillars have no minion and no master';
@@ -87,7 +87,7 @@ function toPillarFilter(body: PillarList): PillarFilter {
  * Returns the explicit `pillarenv`, or builds one the way Salt.Box does.
  * @throws ColonnadeError `unprocessable` if both `pillarenv` and `user_sub` are given
  */
-function resolvePillarenv(query: Decoded<'GET /pillars/for-target', 'query'>): string {
+function resolvePillarenv(query: DecodedOperationPart<'GET /pillars/for-target', 'query'>): string {
   const { tgt_type, tgt_id, user_sub, pillarenv } = query;
   if (pillarenv === undefined)
     return `${tgt_type}:${tgt_id}${user_sub === undefined ? '' : `;user:${user_sub}`}`;
@@ -96,7 +96,7 @@ function resolvePillarenv(query: Decoded<'GET /pillars/for-target', 'query'>): s
   throw new ColonnadeError('unprocessable', reason, { field: 'user_sub' });
 }
 
-function toPillarSearch(body: PillarSearchBody): PillarSearch {
+function toPillarSearch(body: PillarSearchBody): PillarSearchFilter {
   const criteria = {
     pillarenvs: body.scopes,
     name: body.name,

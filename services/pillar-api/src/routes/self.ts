@@ -1,7 +1,7 @@
 import { HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
 import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
-import { type Decoded, getOperation, implement, type Route } from '../http/route.ts';
+import { type DecodedOperationPart, getOperation, implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
@@ -55,7 +55,10 @@ function changesRoute(changes: RouteDeps['changes']): Route {
     operation,
     audit: { longRunning: true },
     async run(request, reply, principal) {
-      const { once } = decodeInput(operation.query, request.query) as Decoded<'GET /changes', 'query'>;
+      const { once } = decodeInput(operation.query, request.query) as DecodedOperationPart<
+        'GET /changes',
+        'query'
+      >;
       const since = parseEventId(request.headers['last-event-id']);
       reply.header('content-type', 'text/event-stream; charset=utf-8');
       // A buffering proxy would delay changes until the next heartbeat.

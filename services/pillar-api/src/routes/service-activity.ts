@@ -1,5 +1,5 @@
 import { implement, type Route } from '../http/route.ts';
-import { readCredentials } from '../identity/credentials.ts';
+import { readCredentialMetadata } from '../identity/credentials.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { findNewestEvents } from '../service-events/newest-events.ts';
 import { listRefusedEvents } from '../service-events/refused-events.ts';
@@ -28,7 +28,9 @@ export function serviceActivityRoutes({ estate, bus }: RouteDeps): readonly Rout
     })),
     implement('GET /services/:id/enrolments', async (input) => {
       const { enrolmentIds } = await services.find(input);
-      return { body: { items: (await readCredentials(estate.store, enrolmentIds)).map(toCredentialView) } };
+      return {
+        body: { items: (await readCredentialMetadata(estate.store, enrolmentIds)).map(toCredentialView) },
+      };
     }),
   ];
 }

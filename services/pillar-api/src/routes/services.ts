@@ -4,19 +4,19 @@ import {
   ColonnadeError,
   ENROLLMENT_LIFETIME_MAX_S,
   LIMITS,
-  missingRecordOptions,
+  missingRecordErrorOptions,
   type Workload,
 } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
-import { checkPlatformTrust } from '@colonnade/identity';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
+import { checkPlatformTrustSettings } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import { createNamedActor } from '../estate/pipeline-types.ts';
+import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
-import { recordCredential, revokeExpiredCredentials } from '../identity/credentials.ts';
+import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
-import { checkEventTypes, toStoredEventTypes } from '../service-events/event-types.ts';
+import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
 import type { RouteDeps } from './deps.ts';
@@ -37,7 +37,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
   const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
-      await checkEventTypes(schemas, principal.rateKey, types);
+      await checkEventTypeSchemas(schemas, principal.rateKey, types);
       const subscriptionField = subscription && { subscription: await subscriptions.plan(subscription) };
       const record = { id, types: toStoredEventTypes(types), enrolmentIds: [], ...subscriptionField };
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
@@ -59,7 +59,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
     implement(
       'PUT /services/:id',
       services.change(async ({ tick: expect, ...before }, { principal, body: { types } }) => {
-        await checkEventTypes(schemas, principal.rateKey, types);
+        await checkEventTypeSchemas(schemas, principal.rateKey, types);
         const record = { ...before, types: toStoredEventTypes(types) };
         return { record, door: 'settings', mutations: [{ kind: 'service.put', expect, record }], events: [] };
       }),
@@ -100,7 +100,7 @@ export function enrollmentRoutes({ estate, kms, telemetry, dateGuard }: RouteDep
     });
     if (view.expires_at !== undefined) {
       const issued = { service: service.id, id: view.id, expiresAtMs: Date.parse(view.expires_at) };
-      await recordCredential(estate.store, telemetry, { ...issued, kind: 'enrollment' });
+      await recordCredentialMetadata(estate.store, telemetry, { ...issued, kind: 'enrollment' });
     }
     return { body: view, location: `/services/${service.id}/enrolments/${view.id}` };
   };
@@ -112,7 +112,7 @@ export function enrollmentRoutes({ estate, kms, telemetry, dateGuard }: RouteDep
     ),
     implement('POST /services/:id/trusts', (input) =>
       enroll(input, async (workload) => {
-        checkPlatformTrust(input.body);
+        checkPlatformTrustSettings(input.body);
         const request = {
           workload,
           sid: randomUUID(),
@@ -145,17 +145,17 @@ function changeEnrollments(
   { store, submit }: Estate,
   { sub }: Principal,
   id: string,
-  change: (latest: ServiceRecord) => readonly string[],
+  change: (latest: OutsideServiceRecord) => readonly string[],
 ) {
   return submit(async () => {
     const latest = await store.getService(id);
     if (latest === undefined)
-      throw new ColonnadeError('not_found', 'there is no such service', missingRecordOptions('service'));
+      throw new ColonnadeError('not_found', 'there is no such service', missingRecordErrorOptions('service'));
     const { tick: expect, ...before } = latest;
     const record = { ...before, enrolmentIds: change(latest) };
     return {
       door: 'settings',
-      actor: createNamedActor(sub),
+      actor: createRequestlessActor(sub),
       mutations: [{ kind: 'service.put', expect, record }],
     };
   });
@@ -168,7 +168,7 @@ function changeEnrollments(
 async function ensureEnrollmentCapacity(
   { estate, kms, dateGuard }: Pick<RouteDeps, 'estate' | 'kms' | 'dateGuard'>,
   caller: { principal: Principal; call: CallContext },
-  service: ServiceRecord,
+  service: OutsideServiceRecord,
 ): Promise<void> {
   if (service.enrolmentIds.length < LIMITS.enrolmentsPerService) return;
   const expired = await revokeExpiredCredentials(
@@ -184,7 +184,7 @@ async function ensureEnrollmentCapacity(
   );
 }
 
-function assertEnrollmentCapacity({ enrolmentIds }: ServiceRecord): void {
+function assertEnrollmentCapacity({ enrolmentIds }: OutsideServiceRecord): void {
   const maxEnrollments = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < maxEnrollments) return;
   throw new ColonnadeError(

@@ -3,15 +3,15 @@ import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
+  beginDownload,
   beginUpload,
   finishUpload,
-  openSharedFile,
   putPiece,
   readPiece,
   type TransferContext,
 } from '../shared-files/transfer.ts';
 import type { RouteDeps } from './deps.ts';
-import { requireIdentity, requireOwnMinion } from './identity.ts';
+import { requireMinionOfCallingMaster, requireWorkloadIdentity } from './identity.ts';
 
 /** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
 export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Route[] {
@@ -19,8 +19,8 @@ export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Rout
     id: string,
     { principal, call }: { principal: Principal; call: CallContext },
   ): Promise<TransferContext> => {
-    const { identity, token } = requireIdentity(principal);
-    const minion = await requireOwnMinion(estate, identity.workload, id);
+    const { identity, token } = requireWorkloadIdentity(principal);
+    const minion = await requireMinionOfCallingMaster(estate, identity.workload, id);
     return { stream: bus.sharedFiles, kms, call, minion, token };
   };
   return [
@@ -46,7 +46,7 @@ export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Rout
       return {};
     }),
     implement('POST /shared-files/open', async ({ body, ...input }) => ({
-      body: await openSharedFile(await authorizeTransfer(body.target, input), body),
+      body: await beginDownload(await authorizeTransfer(body.target, input), body),
     })),
     implement('GET /shared-files/:id/pieces/:index', async ({ params: { id, index }, query, ...input }) => {
       const piece = await readPiece(await authorizeTransfer(query.target, input), query, id, Number(index));

@@ -1,7 +1,13 @@
 import { ColonnadeError, LIMITS, type SignInSettings, toColonnadeError } from '@colonnade/contracts';
 import { type LoggedClaims, signInNotConfiguredError } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
+import {
+  type DecodedOperationPart,
+  implement,
+  implementOpen,
+  type OpenRoute,
+  type Route,
+} from '../http/route.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
 import { toTokenView } from './views.ts';
@@ -81,7 +87,7 @@ function requireRelyingParty({ relyingParty }: RouteDeps) {
  * Returns the token that proves the caller's identity. A CI job supplies its own, but a person's ID token is always
  * fetched from the issuer.
  */
-async function resolveProof(deps: RouteDeps, body: Decoded<'POST /sign-in', 'body'>) {
+async function resolveProof(deps: RouteDeps, body: DecodedOperationPart<'POST /sign-in', 'body'>) {
   const { token, callback_url, device_code = '', verifier = '' } = body;
   if (token !== undefined) return { token };
   if (callback_url !== undefined)

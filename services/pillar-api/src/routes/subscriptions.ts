@@ -1,6 +1,6 @@
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { type Subscriber, toSubscriber } from '../subscriptions/subscriber.ts';
@@ -11,7 +11,7 @@ import type { RouteDeps } from './deps.ts';
 import { createServiceHandlers } from './services.ts';
 
 /** @throws ColonnadeError `not_found` if the service has no subscription */
-export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscriber {
+export function requireSubscriber(service: Omit<OutsideServiceRecord, 'tick'>): Subscriber {
   const subscriber = toSubscriber(service);
   if (subscriber !== undefined) return subscriber;
   throw new ColonnadeError(

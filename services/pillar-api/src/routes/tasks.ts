@@ -1,12 +1,16 @@
 import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { createPermissionFilter, requireNamePermission, requirePermissionOn } from '../auth/rights.ts';
+import {
+  createPermissionFilter,
+  requirePermissionOn,
+  requireSaltControlNamePermission,
+} from '../auth/rights.ts';
 import { buildTaskEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
-import { draftTask } from '../tasks/create-task.ts';
+import { draftTaskCreation } from '../tasks/create-task.ts';
 import { draftTaskDeletion, readTaskPillars } from '../tasks/delete-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
 import { toDefaultsConflictError } from '../tasks/template-defaults.ts';
@@ -31,14 +35,14 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
     implement('POST /tasks', async (input) => {
       const { principal, body } = input;
       for (const name of [...body.pillars.map((pillar) => pillar.name), ...(body.from_defaults ?? [])]) {
-        requireNamePermission(principal, name);
+        requireSaltControlNamePermission(principal, name);
       }
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks',
         async (buildReplayRow) => {
           const { store } = estate;
-          const drafts = await draftTask({ store, kms, schemas }, input, Date.now());
+          const drafts = await draftTaskCreation({ store, kms, schemas }, input, Date.now());
           const { record, pillars, mutations } = drafts;
           const events = [buildTaskEvent('task.created', { ...record, state: 'created' })];
           const replayData = fromPlain({ id: record.id, pillars });

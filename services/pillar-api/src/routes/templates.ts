@@ -1,8 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, missingRecordOptions, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPermissionFilter, requireNamePermission, requirePermissionOn } from '../auth/rights.ts';
+import {
+  createPermissionFilter,
+  requirePermissionOn,
+  requireSaltControlNamePermission,
+} from '../auth/rights.ts';
 import { iterateRows } from '../estate/estate.ts';
 import { buildTemplateEvent } from '../estate/estate-events.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
@@ -134,14 +138,18 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps)
     implement('GET /tasks/template/:tpl_id/defaults', async ({ principal, params: { tpl_id } }) => {
       const template = await estate.store.getTemplate(tpl_id);
       if (template === undefined)
-        throw new ColonnadeError('not_found', 'there is no such template', missingRecordOptions('template'));
+        throw new ColonnadeError(
+          'not_found',
+          'there is no such template',
+          missingRecordErrorOptions('template'),
+        );
       return { body: await readDefaultsView(principal, tpl_id) };
     }),
     // Sets and removes defaults in one transaction. They belong to the caller, so If-Match is not needed.
     implement('PUT /tasks/template/:tpl_id/defaults', async (input) => {
       const { principal, body } = input;
       const { id } = await templates.find({ ...input, permission: 'estate:read' });
-      for (const { name } of body.pillars) requireNamePermission(principal, name);
+      for (const { name } of body.pillars) requireSaltControlNamePermission(principal, name);
       const change = { pillars: body.pillars, remove: body.remove ?? [] };
       const mutations = await draftTemplateDefaults({ store: estate.store, kms }, input, id, change);
       if (mutations.length > 0) {

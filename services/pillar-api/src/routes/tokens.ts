@@ -1,7 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { type CallContext, ColonnadeError, missingRecordOptions, restartCall } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  missingRecordErrorOptions,
+  withNewDeadline,
+} from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock } from '@colonnade/estate-store';
-import { checkNewToken, getMaxTokenLifetimeS, getReaderRights, getRevealScopes } from '@colonnade/identity';
+import {
+  checkTokenNameAndLifetime,
+  getKmsRightsForRoles,
+  getMaxTokenLifetimeS,
+  getRevealScopes,
+} from '@colonnade/identity';
 import { type Withdrawal, withdrawProposals } from '../approvals/withdraw.ts';
 import {
   deriveGrantKeyHex,
@@ -19,8 +29,8 @@ import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import { isRetiredToken } from '../identity/retired-token.ts';
-import { forgetSignIns } from '../identity/sign-ins.ts';
+import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
+import { removeSignInsFromKms } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
 import { toTokenView } from './views.ts';
 
@@ -32,7 +42,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
       const lifetimeS = body.expires_in_s ?? getMaxTokenLifetimeS(signInSettings);
-      checkNewToken(signInSettings, body.sub, lifetimeS);
+      checkTokenNameAndLifetime(signInSettings, body.sub, lifetimeS);
       recordAuditSummary(`user: ${body.sub}`);
       const { inventories_of: inventoriesOf } = body;
       if (inventoriesOf !== undefined && (await estate.store.getMaster(inventoriesOf)) === undefined)
@@ -63,13 +73,13 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);
-      if (token === undefined || isRevocation(token) || isRetiredToken(token))
-        throw new ColonnadeError('not_found', 'there is no such token', missingRecordOptions('token'));
+      if (token === undefined || isRevocation(token) || isRetiredBootstrapToken(token))
+        throw new ColonnadeError('not_found', 'there is no such token', missingRecordErrorOptions('token'));
       recordAuditSummary(`user: ${token.sub}`);
       if (isSignIn(token)) {
         const expireMutation = { kind: 'token.put', expect: undefined, record: expireToken(token) } as const;
         await withdrawProposals(estate, buildWithdrawal(principal, token), [expireMutation]);
-        await forgetSignIns(kms, principal, [token], call);
+        await removeSignInsFromKms(kms, principal, [token], call);
       } else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
     }),
@@ -81,7 +91,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
  * token are omitted, because they end with that token.
  */
 function isListed(token: ApiTokenRecord): boolean {
-  if (!isSignIn(token)) return !isRevocation(token) && !isRetiredToken(token);
+  if (!isSignIn(token)) return !isRevocation(token) && !isRetiredBootstrapToken(token);
   return token.identity !== undefined && isTokenLive(token, Date.now());
 }
 
@@ -102,7 +112,7 @@ async function registerToken(
   token: string,
 ): Promise<void> {
   const register = async (untilMs: number | undefined) => {
-    const rights = getReaderRights(record);
+    const rights = getKmsRightsForRoles(record);
     if (rights.length === 0) return;
     const reader = {
       token_id: record.id,
@@ -125,8 +135,8 @@ async function registerToken(
   } catch (error) {
     // Try to clean up with a fresh time budget, since the request's may be spent. Anything left over expires by itself,
     // and its token was never shown.
-    if (getReaderRights(record).length > 0) {
-      const cleanupCall = restartCall(CLEANUP_BUDGET_MS, call);
+    if (getKmsRightsForRoles(record).length > 0) {
+      const cleanupCall = withNewDeadline(CLEANUP_BUDGET_MS, call);
       await kms.deleteReader(principal, record.id, cleanupCall).catch(() => undefined);
     }
     if (writeClock !== undefined)
@@ -158,7 +168,7 @@ async function deleteToken(
       : buildCallerAdminGuard(principal, token);
     expect = (await write([adminGuard, expireMutation])).clock.tick;
   }
-  if (getReaderRights(token).length > 0) await kms.deleteReader(principal, token.id, call);
+  if (getKmsRightsForRoles(token).length > 0) await kms.deleteReader(principal, token.id, call);
   await withdrawProposals(estate, buildWithdrawal(principal, token), [
     { kind: 'token.delete', id: token.id, expect },
   ]);

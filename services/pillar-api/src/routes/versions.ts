@@ -1,10 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, isWholeSecret, remainingMs } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
-import { valuesIdentical } from '@colonnade/value';
+import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import { isMarker, valueToOutline } from '@colonnade/value/outline';
-import { createEmergencyReader, readEmergencyIds, requireAcknowledged } from '../approvals/emergencies.ts';
-import { createPastTargets } from '../auth/past-targets.ts';
+import {
+  createUnacknowledgedEmergencyReader,
+  readEmergencyIds,
+  requireAcknowledgedBeforePurge,
+} from '../approvals/emergencies.ts';
+import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/audit-annotations.ts';
 import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
@@ -20,7 +24,7 @@ const RESPONSE_RESERVE_MS = 500;
 
 /** Routes that list, compare and purge the versions of pillars, including deleted ones. */
 export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[] {
-  const readEmergencies = createEmergencyReader(estate);
+  const readEmergencies = createUnacknowledgedEmergencyReader(estate);
   const buildVersionViews = async (versions: readonly PillarVersion[]) => {
     const emergencies = await readEmergencyIds(estate.store, versions);
     const views = versions.map((version) => ({
@@ -32,7 +36,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
   return [
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
       const isVisible = await createPermissionFilter(principal, permission);
-      const pastTargets = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargetLocator(estate.store, principal);
       const { after, limit } = parsePageOptions(query);
       const { rows, next } = await fillPage(
         { after: parseCursorTick(after), limit },
@@ -48,7 +52,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
       const version = await estate.store.getVersion(params.pid, Number(params.tick));
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
-      const pastTargets = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargetLocator(estate.store, principal);
       await requirePermissionOn(principal, permission, await pastTargets.locateVersion(version));
       return { body: (await buildVersionViews([version]))[0] };
     }),
@@ -62,14 +66,14 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
         query.from === undefined
           ? ((await estate.store.getVersionBefore(to.pid, to.tick)) ?? to)
           : await find(query.from, 'from');
-      const pastTargets = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargetLocator(estate.store, principal);
       for (const version of [from, to])
         await requirePermissionOn(principal, permission, await pastTargets.locateVersion(version));
       return { body: toDiffView(from, to) };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
     implement('POST /pillars/:pid/purge-history', async ({ actor, params: { pid } }) => {
-      requireAcknowledged(pid, await readEmergencies());
+      requireAcknowledgedBeforePurge(pid, await readEmergencies());
       const mutations = [{ kind: 'pillar.purgeHistory', pid }] as const;
       await estate.submit({ door: 'settings', actor, mutations });
       return {};
@@ -83,7 +87,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
         await requireDeletable(estate, principal, pillar);
         checkIfMatch(conditions, buildEtag(pid, await estate.incarnation(), pillar.tick));
       }
-      if (actor.way !== 'propose') requireAcknowledged(pid, await readEmergencies());
+      if (actor.way !== 'propose') requireAcknowledgedBeforePurge(pid, await readEmergencies());
       await estate.submit({
         door: 'pillar',
         actor,
@@ -93,7 +97,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
     }),
     implement('GET /history/deleted', async ({ principal, permission, query }) => {
       const isVisible = await createPermissionFilter(principal, permission);
-      const pastTargets = createPastTargets(estate.store, principal);
+      const pastTargets = createPastTargetLocator(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
         parsePageOptions(query),
         // Yield between slices of the history so that other requests can run.
@@ -181,7 +185,7 @@ function toDiffView(from: PillarVersion, to: PillarVersion) {
   const versions = { pid: from.pid, from: before, to: after };
   if (from.tick !== to.tick && (from.purged || to.purged))
     return { ...versions, value_changed: null, changes: [], changes_more: false };
-  const isSame = from.isSecret === to.isSecret && valuesIdentical(from.value, to.value);
+  const isSame = from.isSecret === to.isSecret && valuesEqualWithKeyOrder(from.value, to.value);
   if (isSame || isWholeSecret(from) || isWholeSecret(to))
     return { ...versions, value_changed: !isSame, changes: [], changes_more: false };
   const { changes, more } =

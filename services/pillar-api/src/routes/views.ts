@@ -1,6 +1,6 @@
 import {
   collectionEnv,
-  IDENTITY_KEY,
+  IDENTITY_KEY_NAME,
   type PillarView,
   taskEnv,
   type zCollectionView,
@@ -9,7 +9,7 @@ import {
   type zMasterView,
   type zMinionView,
   type zRevocationView,
-  type zRewrapView,
+  type zRewrapProgress,
   type zServiceView,
   type zTaskView,
   type zTemplateView,
@@ -22,10 +22,10 @@ import {
   isLiveTask,
   type MasterRecord,
   type MinionRecord,
+  type OutsideServiceRecord,
   type PillarRecord,
-  type ServiceRecord,
   type TaskRecord,
-  type TemplateRecord,
+  type TaskTemplateRecord,
 } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { z } from 'zod';
@@ -81,7 +81,10 @@ export function toCollectionView(
   };
 }
 
-export function toServiceView(service: ServiceRecord, incarnation: string): z.output<typeof zServiceView> {
+export function toServiceView(
+  service: OutsideServiceRecord,
+  incarnation: string,
+): z.output<typeof zServiceView> {
   const { id, enrolmentIds, tick } = service;
   const types = [...getEventTypes(service)];
   return {
@@ -153,7 +156,7 @@ export function toKeyVersionView(
   const { version, kid, state, encryptions } = keyVersion;
   return {
     name: key.name,
-    purpose: key.name === IDENTITY_KEY ? 'sign' : 'seal',
+    purpose: key.name === IDENTITY_KEY_NAME ? 'sign' : 'seal',
     version,
     kid,
     state,
@@ -167,7 +170,13 @@ export function toKeyVersionView(
   };
 }
 
-export function toRewrapView({ key, kid, left, pending, run }: RewrapStatus): z.output<typeof zRewrapView> {
+export function toRewrapView({
+  key,
+  kid,
+  left,
+  pending,
+  run,
+}: RewrapStatus): z.output<typeof zRewrapProgress> {
   const isRunning = run !== undefined && run.finishedAtMs === undefined;
   return {
     name: key.name,
@@ -191,7 +200,7 @@ export function toRewrapView({ key, kid, left, pending, run }: RewrapStatus): z.
 }
 
 export function toTemplateView(
-  template: TemplateRecord,
+  template: TaskTemplateRecord,
   incarnation: string,
 ): z.output<typeof zTemplateView> {
   const { id, name, schema, tick } = template;
@@ -226,7 +235,7 @@ export function toTaskView(task: TaskRecord, incarnation: string, nowMs: number)
 }
 
 function toAuthorshipFields(
-  record: Pick<TemplateRecord, 'createdBy' | 'updatedBy' | 'createdAtMs' | 'updatedAtMs'>,
+  record: Pick<TaskTemplateRecord, 'createdBy' | 'updatedBy' | 'createdAtMs' | 'updatedAtMs'>,
 ) {
   return {
     created_by: record.createdBy,

@@ -2,14 +2,14 @@
 import { isWholeSecret, minionEnv, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
-import { isRotation } from '@colonnade/value/changes';
+import { isGeneratedValueRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
-import type { CoverageLookup } from '../effects/coverage.ts';
+import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { ChangeOutcome, ChangeRequest, PillarChange } from '../estate/pipeline-types.ts';
-import { isGenerated } from '../generated-values/slots.ts';
+import type { ChangeEvaluation, ChangeRequest, PillarRecordChange } from '../estate/pipeline-types.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { findDriftedRepository } from '../git/drift-warnings.ts';
 import { includeDescendants } from '../minions/reach.ts';
 
@@ -27,11 +27,11 @@ const SAMPLE_SIZE = 50;
 export async function describeWrite(
   deps: Deps,
   { actor, bulk, proposal }: ChangeRequest,
-  { pillars, mutations, warnings }: ChangeOutcome,
+  { pillars, mutations, warnings }: ChangeEvaluation,
 ): Promise<WriteOutcome | undefined> {
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
   const [pillarChange, otherChange] = pillars.filter(
-    ({ before, after }) => ![before, after].some((draft) => draft && isGenerated(draft)),
+    ({ before, after }) => ![before, after].some((draft) => draft && isMinionGeneratedPillar(draft)),
   );
   const pillar = pillarChange?.after ?? pillarChange?.before;
   if (pillarChange === undefined || pillar === undefined || otherChange !== undefined) return undefined;
@@ -43,7 +43,7 @@ export async function describeWrite(
   const canReadEstate = actor.request?.principal.access.estateWide.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted =
-    canReadEstate && !actor.omitsAffected && !isRotation(getOutline(before), getOutline(after));
+    canReadEstate && !actor.omitsAffected && !isGeneratedValueRotation(getOutline(before), getOutline(after));
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
   const fullCount = isCounted
     ? await countMinions(deps, mutations, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
@@ -64,13 +64,13 @@ export async function describeWrite(
   };
 }
 
-function classifyWrite({ before, after, isRestored }: PillarChange): WriteOutcome['verb'] {
+function classifyWrite({ before, after, isRestored }: PillarRecordChange): WriteOutcome['verb'] {
   if (after === undefined) return 'deleted';
   if (isRestored) return 'restored';
   if (before === undefined) return 'created';
   if (before.pillarenv !== after.pillarenv) return 'moved';
   if (before.name !== after.name) return 'renamed';
-  return isRotation(getOutline(before), getOutline(after)) ? 'rotated' : 'changed';
+  return isGeneratedValueRotation(getOutline(before), getOutline(after)) ? 'rotated' : 'changed';
 }
 
 function toPillarSummary(pillar: PillarDraft): WriteOutcome['pillar'] {
@@ -92,7 +92,7 @@ function getOutline(pillar: PillarDraft | undefined): Value | undefined {
   return pillar.isSecret ? readOutline(pillar.value)?.value : valueToOutline(pillar.value);
 }
 
-function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
+function listChanges({ before, after }: PillarRecordChange): WriteOutcome['changes'] {
   const previous = getOutline(before);
   const current = getOutline(after);
   if (after === undefined || current === undefined) return [];
@@ -110,12 +110,12 @@ function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
 /** Returns undefined if the comparison fails or takes too long, because that must not stop the write. */
 async function countMinions(
   { store, references, logFailure }: Deps,
-  mutations: ChangeOutcome['mutations'],
+  mutations: ChangeEvaluation['mutations'],
   signal: AbortSignal,
   sample?: () => Promise<string[]>,
 ): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
   const warnings: string[] = [];
-  let getCoverage: CoverageLookup | undefined;
+  let getCoverage: CollectionCoverageLookup | undefined;
   try {
     const { affected: count, changes } = await findEffects(store, references, mutations, {
       signal,

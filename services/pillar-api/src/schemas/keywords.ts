@@ -10,7 +10,7 @@ export const DIALECTS: ReadonlyMap<string, SchemaDialect> = new Map([
 ]);
 
 /** With `false`, the value at this place in a pillar must be one that the schema can check. */
-export const SECRET_KEYWORD = 'x-colonnade-secret';
+export const SECRET_ALLOWED_KEYWORD = 'x-colonnade-secret';
 /** The start of the string that stands in for a secret, a generated value or bytes during validation. */
 export const SECRET_PLACEHOLDER = 'unknown secret';
 

@@ -1,6 +1,6 @@
 import type { ErrorObject } from 'ajv';
 import { describeAjvError } from './describe-error.ts';
-import { joinPointer, SECRET_KEYWORD } from './keywords.ts';
+import { joinPointer, SECRET_ALLOWED_KEYWORD } from './keywords.ts';
 import type { SchemaValidator, SchemaViolation } from './validator.ts';
 
 /** A merged value as JSON. `unknown` lists the JSON pointers of placeholder strings, such as those for secrets. */
@@ -53,7 +53,7 @@ function findViolations(
   const errors = validator.listRawErrors(JSON.parse(json));
   const placeholders = new Set(unknown);
   const isInconclusive = ({ instancePath, keyword }: ErrorObject) =>
-    (placeholders.has(instancePath) && keyword !== SECRET_KEYWORD) ||
+    (placeholders.has(instancePath) && keyword !== SECRET_ALLOWED_KEYWORD) ||
     (isPartial && MISSING_DATA_KEYWORDS.has(keyword));
   const inconclusive = errors.filter(isInconclusive);
   // The real value behind a placeholder may satisfy one of the choices.

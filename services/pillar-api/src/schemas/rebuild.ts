@@ -18,7 +18,7 @@ const TOP_LEVEL_KEYWORDS = new Set([
  * Returns a new schema with the edits applied and every reference still pointing to the same target. It accepts exactly
  * the same instances, since only defaults and copies of schemas that already apply are added.
  */
-export function rebuildSchema(index: SchemaIndex, edits: SchemaEdits): Value {
+export function applySchemaEdits(index: SchemaIndex, edits: SchemaEdits): Value {
   const moved = new Map<string, string>();
   findMoves(index, edits, '', '', moved);
   return build({ index, moved }, '', edits, false);

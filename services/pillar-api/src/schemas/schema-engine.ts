@@ -47,7 +47,7 @@ export type SchemaEngine = AsyncDisposable & {
   ): Promise<{ schema: Value; applied: string[]; leftOut: SkippedDefault[] }>;
 };
 
-export type SchemaLimits = {
+export type SchemaEngineLimits = {
   /** How long one validation may run. */
   timeLimitMs: number;
   /** How long a validation may wait in the queue. */
@@ -58,7 +58,7 @@ export type SchemaLimits = {
   batchSize: number;
 };
 
-const DEFAULT_LIMITS: SchemaLimits = {
+const DEFAULT_LIMITS: SchemaEngineLimits = {
   timeLimitMs: 1000,
   waitLimitMs: 5000,
   maxWaiting: 64,
@@ -79,7 +79,7 @@ type QueuedJob = {
   timer: NodeJS.Timeout;
 };
 
-export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaEngine {
+export function createSchemaEngine(options: Partial<SchemaEngineLimits> = {}): SchemaEngine {
   const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingPerCaller, batchSize } = {
     ...DEFAULT_LIMITS,
     ...options,

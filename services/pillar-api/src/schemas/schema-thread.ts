@@ -1,7 +1,11 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { ValidationCases } from './new-violations.ts';
-import { createPatternBuffer, type PatternBuffer, readRunningPattern } from './pattern-watch.ts';
+import {
+  createRunningPatternBuffer,
+  type RunningPatternBuffer,
+  readRunningPattern,
+} from './pattern-watch.ts';
 import type { SchemaViolation } from './validator.ts';
 import type { SkippedDefault } from './with-defaults.ts';
 
@@ -46,7 +50,7 @@ const MAX_TIMEOUT_FACTOR = 4;
 
 /** @param limitMs the time limit for one job */
 export function startSchemaThread(limitMs: number): SchemaThread {
-  const patternBuffer = createPatternBuffer();
+  const patternBuffer = createRunningPatternBuffer();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: patternBuffer,
     resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
@@ -72,7 +76,7 @@ function runJob(
   worker: Worker,
   job: SchemaJob,
   limitMs: number,
-  patternBuffer: PatternBuffer,
+  patternBuffer: RunningPatternBuffer,
 ): Promise<SchemaResult> {
   const done = Promise.withResolvers<SchemaResult>();
   const fail = (reason: string) =>

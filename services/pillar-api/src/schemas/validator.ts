@@ -6,11 +6,11 @@ import { describeAjvError } from './describe-error.ts';
 import {
   isObject,
   type SchemaDialect,
-  SECRET_KEYWORD,
+  SECRET_ALLOWED_KEYWORD,
   SECRET_PLACEHOLDER,
   toUriFragment,
 } from './keywords.ts';
-import { type PatternBuffer, watchPatterns } from './pattern-watch.ts';
+import { createTrackedRegexEngine, type RunningPatternBuffer } from './pattern-watch.ts';
 import { indexSchema, type SchemaIndex } from './schema-index.ts';
 
 /**
@@ -47,7 +47,7 @@ const OPTIONS = {
 } as const;
 
 const SECRET_KEYWORD_DEFINITION: KeywordDefinition = {
-  keyword: SECRET_KEYWORD,
+  keyword: SECRET_ALLOWED_KEYWORD,
   type: 'string',
   schemaType: 'boolean',
   errors: false,
@@ -65,10 +65,11 @@ const META_VALIDATORS: Readonly<Record<SchemaDialect, Ajv | Ajv2020>> = {
  * @param patternBuffer records which pattern is running
  * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
-export function compileSchema(schema: Value, patternBuffer?: PatternBuffer): SchemaValidator {
+export function compileSchema(schema: Value, patternBuffer?: RunningPatternBuffer): SchemaValidator {
   const index = indexSchema(schema);
   const document = toDocument(schema);
-  const patterns = patternBuffer === undefined ? {} : { code: { regExp: watchPatterns(patternBuffer) } };
+  const patterns =
+    patternBuffer === undefined ? {} : { code: { regExp: createTrackedRegexEngine(patternBuffer) } };
   checkMeta(index.dialect, document);
   const ajv = createAjv(index.dialect, patterns);
   const compiled = new Map<string, (data: unknown) => boolean>();

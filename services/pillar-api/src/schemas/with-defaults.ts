@@ -1,7 +1,7 @@
 import type { Value } from '@colonnade/value';
 import { allowsProperty, declaresPropertyInAnyBranch, type TemplateDefaults } from './match-defaults.ts';
 import { planDefaultEdits } from './place-defaults.ts';
-import { rebuildSchema } from './rebuild.ts';
+import { applySchemaEdits } from './rebuild.ts';
 import type { SchemaValidator } from './validator.ts';
 
 /** A default that was not applied. */
@@ -35,5 +35,5 @@ export function applyDefaults(
     if (edits.placed.has(name)) applied.push(name);
     else leftOut.push({ name, reason: 'other_branch' });
   }
-  return { schema: rebuildSchema(validator.index, edits), applied, leftOut };
+  return { schema: applySchemaEdits(validator.index, edits), applied, leftOut };
 }

@@ -2,7 +2,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { toColonnadeError } from '@colonnade/contracts/basics';
 import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
 import { findNewViolations, type ValidationCases } from './new-violations.ts';
-import type { PatternBuffer } from './pattern-watch.ts';
+import type { RunningPatternBuffer } from './pattern-watch.ts';
 import type { SchemaJob, SchemaReply, SchemaResult } from './schema-thread.ts';
 import { rejectIfUnreliable } from './unreliable-schemas.ts';
 import { compileSchema, type SchemaValidator } from './validator.ts';
@@ -28,7 +28,7 @@ function runJob(job: SchemaJob): SchemaResult {
   if (job.kind === 'faults')
     return { faults: getCachedValidator(job.schema).findViolations(parseDeepValue(job.instance)) };
   if (job.kind === 'cases') return runCases(job);
-  const validator = compileSchema(parseDeepValue(job.schema), workerData as PatternBuffer);
+  const validator = compileSchema(parseDeepValue(job.schema), workerData as RunningPatternBuffer);
   if (job.kind === 'check') {
     rejectIfUnreliable(validator.index);
     return { faults: [] };
@@ -76,7 +76,7 @@ let cachedChars = 0;
 function getCachedValidator(text: string): SchemaValidator {
   const cached = validatorCache.get(text);
   if (cached !== undefined) return cached;
-  const validator = compileSchema(parseDeepValue(text), workerData as PatternBuffer);
+  const validator = compileSchema(parseDeepValue(text), workerData as RunningPatternBuffer);
   validatorCache.set(text, validator);
   cachedChars += text.length;
   for (const oldest of validatorCache.keys()) {

@@ -3,7 +3,7 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermissionOn } from '../auth/rights.ts';
 import type { HandlerInput } from '../http/route.ts';
-import type { Kms, Relocation } from '../kms/kms.ts';
+import type { KmsClient, SecretRelocation } from '../kms/kms.ts';
 import { assertItemCount, splitIntoChunks } from '../kms/kms-check.ts';
 import { checkPlainValue, isSealedValue } from './pillar-value.ts';
 
@@ -16,7 +16,7 @@ type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'call'
  * @throws ColonnadeError `value_invalid` | `forbidden` | key_not_configured | kms_unavailable
  */
 export async function sealForStore(
-  kms: Kms,
+  kms: KmsClient,
   caller: Caller,
   context: PillarContext,
   value: Value,
@@ -48,7 +48,7 @@ export function toInvalidCiphertextError(error: unknown): unknown {
  * @throws ColonnadeError `decrypt_failed` (the stored value is at fault, not the request) | errors from crypto-kms
  */
 export async function decryptStoredValue(
-  kms: Pick<Kms, 'open'>,
+  kms: Pick<KmsClient, 'open'>,
   { principal, call }: Caller,
   pillar: PillarContext & { value: Value },
 ): Promise<Value> {
@@ -68,9 +68,9 @@ export async function decryptStoredValue(
  * @throws ColonnadeError `forbidden` | `decrypt_failed` | `kid_unknown` | `kms_refused` | `kms_unavailable`
  */
 export async function resealAll(
-  kms: Pick<Kms, 'reseal'>,
+  kms: Pick<KmsClient, 'reseal'>,
   principal: Principal,
-  moves: readonly Relocation[],
+  moves: readonly SecretRelocation[],
   call: CallContext,
 ): Promise<Value[]> {
   if (moves.length === 0) return [];
@@ -88,7 +88,7 @@ export async function resealAll(
 
 /** Like `resealAll`, for a single pillar. */
 export async function resealPillar(
-  kms: Pick<Kms, 'reseal'>,
+  kms: Pick<KmsClient, 'reseal'>,
   principal: Principal,
   pillar: PillarContext & { value: Value },
   to: PillarContext,

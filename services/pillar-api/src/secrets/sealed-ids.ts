@@ -12,7 +12,7 @@ const ID_LENGTH = 12;
  * Returns a pillar's outline, or null if it is plain. A whole secret appears as a single `!sealed`, whose ID comes from
  * its ciphertext and so survives a rewrap.
  */
-export function getSecretOutline(pillar: StoredValue | undefined): Value {
+export function getSealedIdOutline(pillar: StoredValue | undefined): Value {
   if (pillar === undefined) return null;
   if (!isWholeSecret(pillar)) return readOutline(pillar.value)?.value ?? null;
   const enc = (pillar.value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined;
@@ -21,7 +21,7 @@ export function getSecretOutline(pillar: StoredValue | undefined): Value {
 
 /** Lists a pillar's secrets, without its generated values. */
 export function listSealedIds(pillar: StoredValue | undefined): { id: string; path: readonly PathStep[] }[] {
-  return listMarkers(getSecretOutline(pillar))
+  return listMarkers(getSealedIdOutline(pillar))
     .filter(({ tag }) => tag === '!sealed')
     .map(({ marker, path }) => ({ id: getMarkerContent(marker) as string, path }));
 }

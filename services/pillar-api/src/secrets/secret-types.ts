@@ -3,10 +3,10 @@ import {
   ColonnadeError,
   getSealedPart,
   remainingMs,
-  restartCall,
+  withNewDeadline,
 } from '@colonnade/contracts';
 import type { ValueType } from '@colonnade/value';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { type SealedValue, splitIntoChunks, toWireContext } from '../kms/kms-check.ts';
 
 /**
@@ -14,12 +14,12 @@ import { type SealedValue, splitIntoChunks, toWireContext } from '../kms/kms-che
  * can't, and a damaged secret must remain replaceable. Uses at most half of the call's remaining time.
  */
 export async function fetchSecretTypes(
-  kms: Pick<Kms, 'types'>,
+  kms: Pick<KmsClient, 'types'>,
   secrets: readonly (SealedValue & { field?: string })[],
   call: CallContext,
 ): Promise<(ValueType | undefined)[]> {
   const types: (ValueType | undefined)[] = [];
-  const shortCall = restartCall(remainingMs(call) / 2, call);
+  const shortCall = withNewDeadline(remainingMs(call) / 2, call);
   try {
     for (const chunk of splitIntoChunks(secrets)) {
       const items = chunk.map(({ context, value, field }) => ({

@@ -15,7 +15,7 @@ import {
 } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
 import { createFieldError } from '../estate/field-error.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { parseFieldPath } from './outlines/reveal.ts';
 import { prepareOutline } from './outlines/write.ts';
 import { checkPlainValue } from './pillar-value.ts';
@@ -30,7 +30,7 @@ type Selection = { field?: string | undefined; except?: readonly string[] | unde
  * @throws ColonnadeError `conflict` | `unprocessable` | `value_invalid` | errors from crypto-kms
  */
 export async function unsealValue(
-  kms: Kms,
+  kms: KmsClient,
   caller: Caller,
   pillar: PillarRecord,
   { field, except = [] }: Selection,
@@ -57,7 +57,7 @@ export async function unsealValue(
 }
 
 async function decryptSelectedFields(
-  kms: Kms,
+  kms: KmsClient,
   { principal, call }: Caller,
   pillar: PillarRecord,
   { value: outline }: Outline,

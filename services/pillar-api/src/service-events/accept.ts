@@ -2,12 +2,12 @@ import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
-  type SentEvent,
+  type SubmittedServiceEvent,
   toColonnadeError,
   zCloudEventPublish,
   zEventPublish,
 } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { isMapping, splitJsonMembers, stringifyOrdered, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -15,33 +15,33 @@ import { decodeInput } from '../http/body.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
-import type { EventPacer } from './pace.ts';
+import type { EventLoopPacer } from './pace.ts';
 import {
   checkServiceEvent,
   getDeadLetterReason,
   type IncomingEvent,
   publishServiceEvent,
 } from './publish.ts';
-import { NoRoom, type StreamCapacity } from './stream-capacity.ts';
+import { NoRoom, type StreamCapacityManager } from './stream-capacity.ts';
 
 export type AcceptEventDeps = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
-  streamCapacity: Pick<StreamCapacity, 'store'>;
+  streamCapacity: Pick<StreamCapacityManager, 'store'>;
   eventSchemas: Pick<SchemaEngine, 'findViolations'>;
   telemetry: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
-  pace: EventPacer;
+  pace: EventLoopPacer;
 };
 
-export type EventSender = { service: ServiceRecord; enrolment: string; rateKey: string };
+export type SendingService = { service: OutsideServiceRecord; enrolment: string; rateKey: string };
 
 /**
  * Identifies the calling service.
  * @throws ColonnadeError `forbidden`, `unauthorized`
  */
-export async function identifySender(
+export async function identifySendingService(
   estate: Pick<Estate, 'store'>,
   { workload, rateKey }: Principal,
-): Promise<EventSender> {
+): Promise<SendingService> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
     throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
@@ -55,9 +55,9 @@ export async function identifySender(
  * Parses and validates a CloudEvent, or a short-form event, which has no `specversion`.
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
-export async function acceptEvent(
+export async function validateOrDeadLetterEvent(
   { bus, eventSchemas, telemetry, pace }: AcceptEventDeps,
-  { service, rateKey }: EventSender,
+  { service, rateKey }: SendingService,
   body: Value,
   call: CallContext,
 ): Promise<IncomingEvent> {
@@ -79,7 +79,7 @@ export async function acceptEvent(
 }
 
 /** Decodes an event. In the CloudEvents JSON format, a null attribute counts as unset, but the data may be null. */
-function decodeEvent(body: Value): SentEvent {
+function decodeEvent(body: Value): SubmittedServiceEvent {
   if (!isMapping(body) || !('specversion' in body)) return decodeInput(zEventPublish, body);
   const hasBytes = typeof body.data_base64 === 'string';
   const definedEntries = Object.entries(body).filter(
@@ -94,7 +94,7 @@ function decodeEvent(body: Value): SentEvent {
  */
 export async function storeEvent(
   deps: AcceptEventDeps,
-  { service, enrolment }: EventSender,
+  { service, enrolment }: SendingService,
   incoming: IncomingEvent,
   call: CallContext,
 ) {
@@ -111,7 +111,7 @@ export async function storeEvent(
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }
 
-function listEventWarnings({ data: _, ...attributes }: SentEvent): string[] {
+function listEventWarnings({ data: _, ...attributes }: SubmittedServiceEvent): string[] {
   return Object.entries<unknown>(attributes)
     .filter(([, value]) => typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
     .map(

@@ -12,7 +12,7 @@ import {
   zDeadLetter,
   zServiceEventType,
 } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { stringifyCanonical, type Value } from '@colonnade/value';
 import { hasSecretEventFields } from './event-types.ts';
 
@@ -30,7 +30,7 @@ const TRUNCATION_STEP_CHARS = 256;
  */
 export async function deadLetterServiceEvent(
   bus: Pick<Bus, 'publishDurable'>,
-  service: ServiceRecord,
+  service: OutsideServiceRecord,
   body: Value,
   { reason, error }: { reason: DeadLetterReason; error: ColonnadeError },
   call: CallContext,

@@ -1,15 +1,17 @@
-import { ColonnadeError, LIMITS, type ServiceType } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import { ColonnadeError, LIMITS, type PublishableEventType } from '@colonnade/contracts';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 
 /** Returns the types that a service may publish. The cast is safe because `toStoredEventTypes` produced the stored value. */
-export function getEventTypes({ types }: Pick<ServiceRecord, 'types'>): readonly ServiceType[] {
-  return types as unknown as readonly ServiceType[];
+export function getEventTypes({
+  types,
+}: Pick<OutsideServiceRecord, 'types'>): readonly PublishableEventType[] {
+  return types as unknown as readonly PublishableEventType[];
 }
 
 /** Converts types to their stored form. */
-export function toStoredEventTypes(types: readonly ServiceType[]): Value {
+export function toStoredEventTypes(types: readonly PublishableEventType[]): Value {
   return types.map(({ type, schema }): ValueObject => (schema === undefined ? { type } : { type, schema }));
 }
 
@@ -17,10 +19,10 @@ export function toStoredEventTypes(types: readonly ServiceType[]): Value {
  * @throws ColonnadeError `unprocessable` naming the type with an invalid schema | `too_large` | any error from
  * `SchemaEngine.check`
  */
-export async function checkEventTypes(
+export async function checkEventTypeSchemas(
   schemas: Pick<SchemaEngine, 'check'>,
   caller: string,
-  types: readonly ServiceType[],
+  types: readonly PublishableEventType[],
 ): Promise<void> {
   for (const [index, { schema }] of types.entries()) {
     if (schema === undefined) continue;
@@ -38,7 +40,7 @@ export async function checkEventTypes(
  * Whether any of the service's schemas marks a secret (`writeOnly`). If so, a rejected event of any type could hold the
  * secret anywhere, so none of its data is kept.
  */
-export function hasSecretEventFields(service: Pick<ServiceRecord, 'types'>): boolean {
+export function hasSecretEventFields(service: Pick<OutsideServiceRecord, 'types'>): boolean {
   return getEventTypes(service).some(({ schema }) => schema !== undefined && hasWriteOnly(schema));
 }
 

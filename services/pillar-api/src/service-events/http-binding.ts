@@ -11,7 +11,7 @@ import {
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { isJsonBody, parseBody } from '../http/body.ts';
+import { isUncompressedUtf8Body, parseBody } from '../http/body.ts';
 
 const { structured: STRUCTURED, batched: BATCHED } = CLOUD_EVENT_MEDIA_TYPES;
 
@@ -27,7 +27,7 @@ export function parseEventRequest(headers: IncomingHttpHeaders, body: Buffer): V
     return parseBinaryEvent(headers, body, fromLatin1);
   if (body.length === 0) return undefined;
   const isJson = [STRUCTURED, BATCHED, 'application/json'].includes(parseMediaType(contentType));
-  if (isJson && isJsonBody(contentType, encoding))
+  if (isJson && isUncompressedUtf8Body(contentType, encoding))
     return preserveNumberLiterals(parseBody(body)?.tree ?? null, body);
   throw new ColonnadeError(
     'unsupported_media_type',
@@ -105,7 +105,7 @@ function toDataFields(contentType: string | undefined, body: Buffer): ValueObjec
     }
   }
   const mediaType = parseMediaType(contentType);
-  if (!isJsonBody(contentType, undefined)) return binaryFields;
+  if (!isUncompressedUtf8Body(contentType, undefined)) return binaryFields;
   if (mediaType === 'application/json') return { json: parseBody(body)?.tree ?? null };
   if (/[/+]json$/u.test(mediaType))
     return { datacontenttype: contentType, json: parseBody(body)?.tree ?? null };

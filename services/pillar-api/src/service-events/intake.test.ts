@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { createEventIntake } from './intake.ts';
+import { createNatsIntakeQueue } from './intake.ts';
 
 /** An intake whose storage the test controls. */
 function createTestIntake(store: (id: string) => unknown) {
   const state = { stored: [] as string[], dropped: [] as string[], refused: [] as number[], clockMs: 0 };
-  const intake = createEventIntake(
+  const intake = createNatsIntakeQueue(
     {
       admit() {},
       refused() {},

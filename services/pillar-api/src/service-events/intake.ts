@@ -1,16 +1,16 @@
-import type { Publication } from '@colonnade/bus';
+import type { IncomingPublication } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
 import { NoRoom } from './stream-capacity.ts';
 
-type StoreResult = Parameters<Publication['accept']>[0];
+type StoreResult = Parameters<IncomingPublication['accept']>[0];
 
-export type IntakeSteps = {
+export type NatsIntakeHandlers = {
   /** @throws ColonnadeError `rate_limited` */
   admit(service: string): void;
   /** Prepares for a batch of one service's events. Checking an event yields the step that stores it. */
-  begin(service: string): (publication: Publication) => Promise<() => Promise<StoreResult>>;
+  begin(service: string): (publication: IncomingPublication) => Promise<() => Promise<StoreResult>>;
   /** Reports events whose sender was told of the refusal. */
   refused(service: string, count: number, error: ColonnadeError): void;
   /** Reports events that were refused although their sender is not listening for the answer. */
@@ -18,9 +18,9 @@ export type IntakeSteps = {
 };
 
 /** Disposing of the intake stores the events that are waiting, and reports any that it has no time for. */
-type Intake = AsyncDisposable & { enqueue(publication: Publication): void };
+type Intake = AsyncDisposable & { enqueue(publication: IncomingPublication): void };
 
-type QueueEntry = { publication: Publication; bytes: number; receivedAtMs: number };
+type QueueEntry = { publication: IncomingPublication; bytes: number; receivedAtMs: number };
 /** One service's queue. `count` and `bytes` include the events that are being stored. */
 type ServiceQueue = {
   waiting: QueueEntry[];
@@ -40,14 +40,20 @@ const DRAIN_TIMEOUT_MS = 4000;
  * Queues the events that services publish over NATS, in order for each service. The sender of a plain publish can
  * neither slow down nor try again, so its events wait in memory, and are retried here during a short outage.
  */
-export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () => performance.now()): Intake {
+export function createNatsIntakeQueue(
+  steps: NatsIntakeHandlers,
+  nowMs: () => number = () => performance.now(),
+): Intake {
   const queues = new Map<string, ServiceQueue>();
   const stopping = new AbortController();
   let totalBytes = 0;
   /** Set once nothing will be stored anymore. Events still arrive then if the exchange was slow to stop sending. */
   let stopError: ColonnadeError | undefined;
 
-  const refuse = ({ from, isPlain, refuse: sendRefusal }: Publication, error: ColonnadeError): void => {
+  const refuse = (
+    { from, isPlain, refuse: sendRefusal }: IncomingPublication,
+    error: ColonnadeError,
+  ): void => {
     steps[isPlain ? 'dropped' : 'refused'](from.service, 1, error);
     if (!isPlain) sendRefusal(HTTP_PROBLEMS[error.code].status, error.message);
   };
@@ -135,7 +141,7 @@ export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () =
   };
 }
 
-function estimateBytes({ headers, payload }: Publication): number {
+function estimateBytes({ headers, payload }: IncomingPublication): number {
   return payload.length + Object.entries(headers).join().length + OVERHEAD_BYTES;
 }
 

@@ -5,7 +5,13 @@ import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
 import { enforceRateLimit } from '../http/rate-limit.ts';
 import { getOperation, type Route, writeResponse } from '../http/route.ts';
-import { type AcceptEventDeps, acceptEvent, type EventSender, identifySender, storeEvent } from './accept.ts';
+import {
+  type AcceptEventDeps,
+  identifySendingService,
+  type SendingService,
+  storeEvent,
+  validateOrDeadLetterEvent,
+} from './accept.ts';
 import { parseEventRequest } from './http-binding.ts';
 import type { IncomingEvent } from './publish.ts';
 import { inPublishSpan } from './trace.ts';
@@ -30,14 +36,14 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
       decodeInput(query, rawQuery);
       const body = (parsed as ParsedBody | undefined)?.tree ?? parseEventRequest(headers, Buffer.alloc(0));
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
-      const sender = await identifySender(deps.estate, principal);
+      const sender = await identifySendingService(deps.estate, principal);
       const store = (incoming: IncomingEvent) =>
         inPublishSpan(sender.service.id, incoming, headers, async (tracedEvent) => {
           const { seq: _, ...stored } = await storeEvent(deps, sender, tracedEvent, call);
           return { id: tracedEvent.event.id, ...stored };
         });
       if (!Array.isArray(body)) {
-        const stored = await store(await acceptEvent(deps, sender, body, call));
+        const stored = await store(await validateOrDeadLetterEvent(deps, sender, body, call));
         return writeResponse(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
       }
       const maxEvents = Math.min(LIMITS.eventsPerRequest, deps.config.eventsPerMinute);
@@ -56,13 +62,13 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
 
 async function acceptBatch(
   deps: PublishRouteDeps,
-  sender: EventSender,
+  sender: SendingService,
   batch: readonly Value[],
   call: CallContext,
 ): Promise<IncomingEvent[]> {
   const events: IncomingEvent[] = [];
   try {
-    for (const body of batch) events.push(await acceptEvent(deps, sender, body, call));
+    for (const body of batch) events.push(await validateOrDeadLetterEvent(deps, sender, body, call));
     return events;
   } catch (cause) {
     const { code, message, field } = toColonnadeError(cause);

@@ -1,15 +1,15 @@
-import type { Publication } from '@colonnade/bus';
-import { ColonnadeError, LIMITS, parseMessage, startCall, workloadSubject } from '@colonnade/contracts';
-import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+import type { IncomingPublication } from '@colonnade/bus';
+import { ColonnadeError, LIMITS, parseMessage, startCall, workloadTokenSubject } from '@colonnade/contracts';
+import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { Telemetry } from '../telemetry.ts';
-import { type AcceptEventDeps, acceptEvent, storeEvent } from './accept.ts';
+import { type AcceptEventDeps, storeEvent, validateOrDeadLetterEvent } from './accept.ts';
 import { isBinaryMode, parseBinaryEvent, preserveNumberLiterals } from './http-binding.ts';
-import type { IntakeSteps } from './intake.ts';
+import type { NatsIntakeHandlers } from './intake.ts';
 import { inPublishSpan } from './trace.ts';
 
-export type IntakeDeps = AcceptEventDeps & {
+export type NatsIntakeDeps = AcceptEventDeps & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
   telemetry: Pick<Telemetry, 'publishesDropped' | 'eventsRefused'>;
@@ -19,7 +19,7 @@ export type IntakeDeps = AcceptEventDeps & {
  * Accepts events that services publish to the exchange, with the same checks and rate limit as `POST /events`. Events
  * that arrive together share one store lookup.
  */
-export function createIntakeSteps(deps: IntakeDeps, budgetMs: number): IntakeSteps {
+export function createNatsIntakeHandlers(deps: NatsIntakeDeps, budgetMs: number): NatsIntakeHandlers {
   return {
     admit(service) {
       if (!deps.eventRates.take(getRateKey(service)).allowed)
@@ -40,8 +40,8 @@ export function createIntakeSteps(deps: IntakeDeps, budgetMs: number): IntakeSte
 /** @returns the step that stores the event */
 async function checkPublication(
   deps: AcceptEventDeps,
-  servicePromise: Promise<ServiceRecord | undefined>,
-  publication: Publication,
+  servicePromise: Promise<OutsideServiceRecord | undefined>,
+  publication: IncomingPublication,
   budgetMs: number,
 ) {
   const { from } = publication;
@@ -50,7 +50,7 @@ async function checkPublication(
     throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
   const sender = { service, enrolment: from.enrolment, rateKey: getRateKey(service.id) };
   const call = startCall(budgetMs);
-  const event = await acceptEvent(deps, sender, parsePublication(publication), call);
+  const event = await validateOrDeadLetterEvent(deps, sender, parsePublication(publication), call);
   return () =>
     inPublishSpan(service.id, event, publication.headers, (tracedEvent) =>
       storeEvent(deps, sender, tracedEvent, call),
@@ -61,7 +61,7 @@ async function checkPublication(
  * Parses one event, in binary mode or as JSON.
  * @throws ColonnadeError `bad_request`, `unprocessable`, `value_invalid`
  */
-function parsePublication({ headers, payload }: Publication): Value {
+function parsePublication({ headers, payload }: IncomingPublication): Value {
   const body = Buffer.from(payload);
   if (isBinaryMode(headers)) return parseBinaryEvent(headers, body);
   const tree = parseMessage(body, { maxBytes: LIMITS.httpBodyBytes });
@@ -73,5 +73,5 @@ function parsePublication({ headers, payload }: Publication): Value {
 }
 
 function getRateKey(service: string): string {
-  return `workload:${workloadSubject({ kind: 'service', service })}`;
+  return `workload:${workloadTokenSubject({ kind: 'service', service })}`;
 }

@@ -1,7 +1,7 @@
 import { createFairQueue } from '../schemas/fair-queue.ts';
 
 /** Resolves when a service may do the next step for one of its events. Each service's calls resolve in order. */
-export type EventPacer = (service: string) => Promise<void>;
+export type EventLoopPacer = (service: string) => Promise<void>;
 
 const STEPS_PER_TURN = 64;
 
@@ -9,7 +9,7 @@ const STEPS_PER_TURN = 64;
  * Limits the work on events in each turn of the event loop. A write needs many turns, so it would run out of time if
  * each of them handled a whole burst.
  */
-export function createEventPacer(): EventPacer {
+export function createEventLoopPacer(): EventLoopPacer {
   const waiting = createFairQueue<() => void>();
   let usedSteps = 0;
   const release = (): void => {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { checkServiceEvent, type IncomingEvent } from './publish.ts';
 
 test('the refusal of an undeclared type names it, and the types that are declared', async () => {
-  const service = { id: 'shop', types: [{ type: 'order.placed' }] } as unknown as ServiceRecord;
+  const service = { id: 'shop', types: [{ type: 'order.placed' }] } as unknown as OutsideServiceRecord;
   const incoming = { event: { id: '1', type: 'order.created' }, dataJson: 'null' } as IncomingEvent;
   await assert.rejects(
     checkServiceEvent({ findViolations: () => assert.fail() }, 'shop', service, incoming),

@@ -7,12 +7,12 @@ import {
   type ErrorCode,
   eventMsgId,
   LIMITS,
-  type SentEvent,
+  type SubmittedServiceEvent,
   serviceEventSubject,
   type TraceContext,
-  UNSET_ATTRIBUTE,
+  UNSET_FIELDS_ATTRIBUTE,
 } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import {
   joinJsonMembers,
   splitJsonMembers,
@@ -22,12 +22,16 @@ import {
 } from '@colonnade/value';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import { getEventTypes } from './event-types.ts';
-import type { StreamCapacity } from './stream-capacity.ts';
+import type { StreamCapacityManager } from './stream-capacity.ts';
 
 const MAX_LISTED_TYPES = 10;
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
-export type IncomingEvent = { event: SentEvent; dataJson: string; trace?: TraceContext | undefined };
+export type IncomingEvent = {
+  event: SubmittedServiceEvent;
+  dataJson: string;
+  trace?: TraceContext | undefined;
+};
 
 /**
  * Checks an event against what its service may publish.
@@ -38,7 +42,7 @@ export type IncomingEvent = { event: SentEvent; dataJson: string; trace?: TraceC
 export async function checkServiceEvent(
   schemas: Pick<SchemaEngine, 'findViolations'>,
   caller: string,
-  service: ServiceRecord,
+  service: OutsideServiceRecord,
   { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: IncomingEvent,
 ): Promise<void> {
   const declaredType = getEventTypes(service).find((candidate) => candidate.type === attributes.type);
@@ -73,7 +77,7 @@ export async function checkServiceEvent(
   throw new EventRefusal('schema_refused', 'unprocessable', `${field}: ${violation.message}`, field);
 }
 
-function describeDeclaredTypes(service: ServiceRecord): string {
+function describeDeclaredTypes(service: OutsideServiceRecord): string {
   const types = getEventTypes(service).map(({ type }) => type);
   const suffix = types.length > MAX_LISTED_TYPES ? ` and ${types.length - MAX_LISTED_TYPES} more` : '';
   return `Its types: ${types.slice(0, MAX_LISTED_TYPES).join(', ') || 'none'}${suffix}`;
@@ -105,7 +109,10 @@ export async function publishServiceEvent(
   {
     bus,
     streamCapacity,
-  }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; streamCapacity: Pick<StreamCapacity, 'store'> },
+  }: {
+    bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
+    streamCapacity: Pick<StreamCapacityManager, 'store'>;
+  },
   sender: { service: string; enrolment: string },
   { event: sentEvent, dataJson, trace }: IncomingEvent,
   call: CallContext,
@@ -137,9 +144,9 @@ export async function publishServiceEvent(
  * Records whether a CloudEvent omitted `data` and `datacontenttype`, so that they are not added later. An event with
  * JSON data always gets a content type.
  */
-function buildUnsetAttribute(event: SentEvent): Record<string, string> {
+function buildUnsetAttribute(event: SubmittedServiceEvent): Record<string, string> {
   if (!('specversion' in event) || event.data !== undefined) return {};
-  return { [UNSET_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
+  return { [UNSET_FIELDS_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
 }
 
 /** A permanent rejection, which turns the event into a dead letter. */

@@ -9,7 +9,7 @@ import {
   parseMessage,
   zDeadLetter,
 } from '@colonnade/contracts';
-import type { ServiceRecord } from '@colonnade/estate-store';
+import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { stripEventData } from './dead-letters.ts';
@@ -19,7 +19,7 @@ import { hasSecretEventFields } from './event-types.ts';
  * Lists a service's refused events, and those whose hooks failed and have not succeeded since, newest first.
  * @throws ColonnadeError `conflict` if NATS has an earlier release's permissions | `unavailable`, `bus_unavailable`
  */
-export async function listRefusedEvents(bus: Pick<Bus, 'readStream'>, service: ServiceRecord) {
+export async function listRefusedEvents(bus: Pick<Bus, 'readStream'>, service: OutsideServiceRecord) {
   const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: eventsDeadSubject(service.id) };
   const deadLetters = await bus.readStream(EVENTS_DEAD_STREAM, range).catch(rethrowWithAdvice);
   const succeededSeqs = new Set<number>();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceEventSubject, startCall } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { createStreamCapacity, type StreamCapacityDeps } from './stream-capacity.ts';
+import { createStreamCapacityManager, type StreamCapacityManagerDeps } from './stream-capacity.ts';
 import { estimateEventBytes } from './usage.ts';
 
 const buildMessage = (service: string) => ({
@@ -44,8 +44,8 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
       );
     },
   };
-  const capacity = createStreamCapacity({
-    bus: bus as unknown as StreamCapacityDeps['bus'],
+  const capacity = createStreamCapacityManager({
+    bus: bus as unknown as StreamCapacityManagerDeps['bus'],
     readInboxes: async () => [{ why: 'billing is behind', handledUntil: inboxUntil }],
     wake: () => void world.wakes++,
     requestBudgetMs: 5000,

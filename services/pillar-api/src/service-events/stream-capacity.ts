@@ -7,24 +7,24 @@ import {
   parseEventSubject,
   remainingMs,
   SERVICE_EVENTS_STREAM,
-  serviceHooksConsumer,
+  serviceEventHooksConsumer,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { type EventReader, findSlowestReader, trimHandledEvents } from './trim.ts';
-import { createUsageMeter, estimateEventBytes } from './usage.ts';
+import { type EventReaderProgress, findSlowestReader, trimHandledEvents } from './trim.ts';
+import { createStreamUsageMeter, estimateEventBytes } from './usage.ts';
 
-export type StreamCapacityDeps = {
+export type StreamCapacityManagerDeps = {
   bus: Pick<Bus, 'readStream' | 'readStreamSpace' | 'trimStream' | 'readConsumerState'>;
   /** Reads the position of each subscriber's inbox. */
-  readInboxes(space: StreamSpace): Promise<EventReader[]>;
+  readInboxes(space: StreamSpace): Promise<EventReaderProgress[]>;
   /** Wakes the job that calls `reclaim`. */
   wake(): void;
   requestBudgetMs: number;
 };
 
 /** Manages the space in the service event stream. */
-export type StreamCapacity = {
+export type StreamCapacityManager = {
   /**
    * Runs one round of the job: checks the stream, and removes handled events if space is short.
    * @throws ColonnadeError
@@ -70,13 +70,13 @@ type UsageSnapshot = {
 /** The key for the total across all services in the byte counts. */
 const ALL_SERVICES = '*';
 
-export function createStreamCapacity({
+export function createStreamCapacityManager({
   bus,
   readInboxes,
   wake,
   requestBudgetMs,
-}: StreamCapacityDeps): StreamCapacity {
-  const measure = createUsageMeter(bus);
+}: StreamCapacityManagerDeps): StreamCapacityManager {
+  const measure = createStreamUsageMeter(bus);
   const startedBytes = new Map<string, number>();
   const finishedBytes = new Map<string, number>();
   const queues = new Map<string, Promise<unknown>>();
@@ -84,7 +84,7 @@ export function createStreamCapacity({
   let snapshot: UsageSnapshot | undefined;
   /** The start time of the last round that removed nothing. */
   let lastEmptyRoundMs = Number.NEGATIVE_INFINITY;
-  let readers: readonly EventReader[] = [];
+  let readers: readonly EventReaderProgress[] = [];
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
 
   const countBytesSince = (baseline: UsageSnapshot, service: string) =>
@@ -159,7 +159,7 @@ export function createStreamCapacity({
   const trim = async (space: StreamSpace): Promise<boolean> => {
     if (forbidden !== undefined && performance.now() < forbidden.untilMs) return false;
     const [{ ackedSeq }, inboxes] = await Promise.all([
-      bus.readConsumerState(serviceHooksConsumer),
+      bus.readConsumerState(serviceEventHooksConsumer),
       readInboxes(space),
     ]);
     readers = [{ why: 'hook-runner has not taken its events yet', handledUntil: () => ackedSeq }, ...inboxes];
@@ -209,7 +209,7 @@ function addBytes(totals: Map<string, number>, service: string, bytes: number): 
   for (const key of [service, ALL_SERVICES]) totals.set(key, (totals.get(key) ?? 0) + bytes);
 }
 
-function describeSlowReader(reader: EventReader | undefined): string {
+function describeSlowReader(reader: EventReaderProgress | undefined): string {
   return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
 }
 

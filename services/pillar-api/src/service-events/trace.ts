@@ -1,9 +1,12 @@
-import { readTraceContext, type SentEvent, type TraceContext } from '@colonnade/contracts';
+import { readTraceContext, type SubmittedServiceEvent, type TraceContext } from '@colonnade/contracts';
 import { getCurrentTrace, getCurrentTraceId, withSpan } from '@colonnade/service-kit/spans';
 import type { IncomingEvent } from './publish.ts';
 
 /** The span attributes that OpenTelemetry defines for a CloudEvent. */
-export function toEventSpanAttributes({ id, type }: Pick<SentEvent, 'id' | 'type'>): Record<string, string> {
+export function toEventSpanAttributes({
+  id,
+  type,
+}: Pick<SubmittedServiceEvent, 'id' | 'type'>): Record<string, string> {
   return { 'cloudevents.event_id': id, 'cloudevents.event_type': type };
 }
 
@@ -30,7 +33,7 @@ export function inPublishSpan<T>(
 }
 
 /** An event's own trace wins over its request's, because a batch or a relay carries events from many traces. */
-function findParentTrace(event: SentEvent): TraceContext | undefined {
+function findParentTrace(event: SubmittedServiceEvent): TraceContext | undefined {
   const eventTrace = readTraceContext(event);
   return eventTrace === undefined || eventTrace.traceparent.split('-')[1] === getCurrentTraceId()
     ? getCurrentTrace()

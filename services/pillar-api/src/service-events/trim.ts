@@ -2,7 +2,7 @@ import type { Bus, StreamSpace } from '@colonnade/bus';
 import { parseEventSubject, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
 
 /** A consumer of service events: either the hooks or a subscriber's inbox. */
-export type EventReader = {
+export type EventReaderProgress = {
   /** The explanation that a publisher gets if this reader is the slowest. */
   why: string;
   /** Returns the sequence number up to which the reader no longer needs this service's events. */
@@ -23,7 +23,7 @@ export function countEventsByService({ subjects }: Pick<StreamSpace, 'subjects'>
 }
 
 /** The reader that is furthest behind with a service's events. */
-export function findSlowestReader<R extends Pick<EventReader, 'handledUntil'>>(
+export function findSlowestReader<R extends Pick<EventReaderProgress, 'handledUntil'>>(
   readers: readonly R[],
   service: string,
 ): R | undefined {
@@ -40,7 +40,7 @@ export function findSlowestReader<R extends Pick<EventReader, 'handledUntil'>>(
 export async function trimHandledEvents(
   bus: Pick<Bus, 'readStream' | 'trimStream'>,
   space: StreamSpace,
-  readers: readonly EventReader[],
+  readers: readonly EventReaderProgress[],
 ): Promise<boolean> {
   const services = await Promise.all(
     Array.from(countEventsByService(space).keys(), async (service) => {

@@ -20,7 +20,7 @@ export function estimateEventBytes(message: StoredMessage | DurableMessage): num
  * Measures each service's bytes in the stream. The server only counts events, so each event is read once for its size.
  * A service's events are removed oldest first, so its count shows which ones remain.
  */
-export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
+export function createStreamUsageMeter(bus: Pick<Bus, 'readStream'>) {
   const sizes = new Map<string, number[]>();
   let cursor = { seq: 0, createdMs: 0 };
   /** @throws ColonnadeError `unavailable`, `bus_unavailable` */

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, encode, int, LIMITS, zValue } from '@colonnade/contracts';
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { z } from 'zod';
 
 /**
@@ -30,7 +30,7 @@ const zSharedFiles = z.array(zSharedFile);
 export type SharedFile = z.infer<typeof zSharedFile>;
 
 const MAX_ATTEMPTS = 10;
-const BACKOFF: Backoff = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
+const BACKOFF: BackoffOptions = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
 
 /** Returns a source's unexpired files. */
 export async function readSharedFiles(stream: Stream, source: MinionAddress): Promise<SharedFile[]> {
@@ -85,7 +85,7 @@ export function isUnexpired({ expiresAtMs }: SharedFile): boolean {
 }
 
 /** Whether two uploads of one source are versions of the same file. */
-export function isSameFile(a: SharedFile, b: Pick<SharedFile, 'target' | 'name'>): boolean {
+export function hasSameNameAndTarget(a: SharedFile, b: Pick<SharedFile, 'target' | 'name'>): boolean {
   return a.name === b.name && a.target.id === b.target.id && a.target.master === b.target.master;
 }
 

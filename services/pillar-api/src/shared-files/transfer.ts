@@ -3,17 +3,17 @@ import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
-  type FileOffer,
   formatQuantity,
   LIMITS,
   minionTarget,
   type SharedFileRequest,
+  type SharedFileUploadRequest,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { toWireContext } from '../kms/kms-check.ts';
 import {
-  isSameFile,
+  hasSameNameAndTarget,
   isUnexpired,
   type MinionAddress,
   readSharedFiles,
@@ -24,7 +24,7 @@ import {
 /** A request that a master makes on behalf of one of its minions. `token` is the master's identity token. */
 export type TransferContext = {
   stream: Bus['sharedFiles'];
-  kms: Kms;
+  kms: KmsClient;
   call: CallContext;
   minion: MinionAddress;
   token: string;
@@ -42,7 +42,7 @@ const TAG_BYTES = 16;
 export async function beginUpload(
   { stream, kms, call, minion }: TransferContext,
   target: MinionAddress,
-  { name, size, fingerprint, ttl_s, signed_at_ms: signedAtMs }: FileOffer,
+  { name, size, fingerprint, ttl_s, signed_at_ms: signedAtMs }: SharedFileUploadRequest,
 ): Promise<{ file: SharedFile; key?: string }> {
   const ttlMs = ttl_s * 1000;
   const draft = {
@@ -57,7 +57,7 @@ export async function beginUpload(
   if (Math.abs(Date.now() - signedAtMs) > LIMITS.sharedFileSignatureMs || draft.expiresAtMs <= Date.now())
     throw new ColonnadeError('unprocessable', "the request has expired: check the minion's clock");
   const existingFile = (await readSharedFiles(stream, minion)).find(
-    (candidate) => isSameFile(candidate, draft) && isFinished(candidate),
+    (candidate) => hasSameNameAndTarget(candidate, draft) && isFinished(candidate),
   );
   const isSame =
     existingFile?.fingerprint === fingerprint && existingFile.expiresAtMs - existingFile.signedAtMs === ttlMs;
@@ -66,14 +66,16 @@ export async function beginUpload(
   const isFresh = isSame && existingFile.expiresAtMs - Date.now() > ttlMs / 2;
   if (isFresh && getKid(existingFile) === getKid(file)) return { file: existingFile };
   await updateSharedFiles(stream, minion, (files) => {
-    if (files.some((candidate) => isSameFile(candidate, file) && candidate.signedAtMs >= signedAtMs))
+    if (
+      files.some((candidate) => hasSameNameAndTarget(candidate, file) && candidate.signedAtMs >= signedAtMs)
+    )
       throw new ColonnadeError('conflict', 'the request was replayed, or is older than the stored file');
-    const others = files.filter((candidate) => !isSameFile(candidate, file));
+    const others = files.filter((candidate) => !hasSameNameAndTarget(candidate, file));
     checkQuota([...others, file]);
     // The previous version stays readable until this upload is complete.
     return [
       ...others,
-      ...files.filter((candidate) => isSameFile(candidate, file) && isFinished(candidate)),
+      ...files.filter((candidate) => hasSameNameAndTarget(candidate, file) && isFinished(candidate)),
       file,
     ];
   });
@@ -116,7 +118,7 @@ export async function finishUpload(
         'unprocessable',
         `the file is truncated: ${storedPieces} of ${formatQuantity(pieces, 'piece')} arrived`,
       );
-    return [...files.filter((candidate) => !isSameFile(candidate, file)), { ...file, mac }];
+    return [...files.filter((candidate) => !hasSameNameAndTarget(candidate, file)), { ...file, mac }];
   });
 }
 
@@ -125,7 +127,7 @@ export async function finishUpload(
  * the master.
  * @throws ColonnadeError `not_found`
  */
-export async function openSharedFile(transfer: TransferContext, request: SharedFileRequest) {
+export async function beginDownload(transfer: TransferContext, request: SharedFileRequest) {
   const { kms, token, call } = transfer;
   const { source, file } = await findSharedFile(transfer, request);
   const items = [{ context: toWireContext(buildKeyContext(source, file)), enc: file.key }];
@@ -155,7 +157,7 @@ export async function readPiece(
 async function findSharedFile({ stream, minion: target }: TransferContext, request: SharedFileRequest) {
   const source = { master: request.source_master ?? target.master, id: request.source };
   const files = (await readSharedFiles(stream, source)).filter(isFinished);
-  const file = files.find((candidate) => isSameFile(candidate, { target, name: request.name }));
+  const file = files.find((candidate) => hasSameNameAndTarget(candidate, { target, name: request.name }));
   if (file !== undefined) return { source, file };
   throw new ColonnadeError('not_found', 'the source shares no such file with this minion, or it has expired');
 }

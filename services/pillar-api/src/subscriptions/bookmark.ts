@@ -1,5 +1,5 @@
 import type { Inbox } from '@colonnade/bus';
-import { type BacklogRange, type InboxProgress, parseProgress } from './position.ts';
+import { type BacklogRange, type InboxProgress, parseInboxProgress } from './position.ts';
 import type { SourceStream, Subscriber } from './subscriber.ts';
 
 type BookmarkMove = {
@@ -38,7 +38,7 @@ export async function openBookmark(
   incarnation: string | undefined,
 ): Promise<Bookmark> {
   const storedPosition = await inbox.openPosition();
-  const progress = parseProgress(storedPosition.text, subscriber, incarnation);
+  const progress = parseInboxProgress(storedPosition.text, subscriber, incarnation);
   // Keep subscribers from all writing at the same moment.
   const jitter = 1 - Math.random() / 2;
   let unstored: { share: number; hasDelivered: boolean } | undefined;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { OutboxRow } from '@colonnade/estate-store';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
-import { readBranchLookup } from './branches.ts';
+import { readCollectionAncestryLookup } from './branches.ts';
 
 const deletion = {
   ...buildCollectionEvent('collection.deleted', {
@@ -19,7 +19,7 @@ const deletion = {
 
 function readBranchesWithOutbox(rows: readonly OutboxRow[]) {
   const store = { listCollections: async () => [], readOutbox: async () => rows };
-  return readBranchLookup({ store, bus: { readStream: async () => [] } }, 0);
+  return readCollectionAncestryLookup({ store, bus: { readStream: async () => [] } }, 0);
 }
 
 test('a deletion counts while it is still in the outbox, and only for earlier events', async () => {

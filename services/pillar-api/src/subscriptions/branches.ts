@@ -1,7 +1,7 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
 import {
   ColonnadeError,
-  EVENT_DATA,
+  EVENT_DATA_SCHEMAS,
   EVENTS_STREAM,
   eventSubject,
   LIMITS,
@@ -9,9 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { BranchLookup } from './select.ts';
+import type { CollectionAncestryLookup } from './select.ts';
 
-export type BranchDeps = {
+export type CollectionAncestryDeps = {
   bus: Pick<Bus, 'readStream'>;
   store: Pick<EstateStore, 'listCollections' | 'readOutbox'>;
 };
@@ -21,7 +21,7 @@ type TreePosition = { id: string; parentId: string | undefined; untilClock: numb
 
 /** The events that can move or remove a collection. */
 const POSITION_EVENT_TYPES = ['collection.deleted', 'collection.updated'] as const;
-const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: true, from: true });
+const zParents = EVENT_DATA_SCHEMAS['collection.updated'].pick({ id: true, parent_id: true, from: true });
 
 /**
  * Reconstructs the collection tree as it was at each event after `afterSeq`. A collection that was later moved or
@@ -29,7 +29,10 @@ const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: tr
  * @throws ColonnadeError `bus_unavailable`, `unavailable`. The returned function throws `unavailable` while a long
  * outbox may hide a deletion
  */
-export async function readBranchLookup({ bus, store }: BranchDeps, afterSeq: number): Promise<BranchLookup> {
+export async function readCollectionAncestryLookup(
+  { bus, store }: CollectionAncestryDeps,
+  afterSeq: number,
+): Promise<CollectionAncestryLookup> {
   // Changes flow from the store through the outbox into the stream, so reading in this order misses none.
   const collections = await store.listCollections();
   const outbox = await store.readOutbox(LIMITS.pageRows);
@@ -58,7 +61,7 @@ export async function readBranchLookup({ bus, store }: BranchDeps, afterSeq: num
 }
 
 async function* readPastPositions(
-  bus: BranchDeps['bus'],
+  bus: CollectionAncestryDeps['bus'],
   type: (typeof POSITION_EVENT_TYPES)[number],
   startSeq: number,
 ) {

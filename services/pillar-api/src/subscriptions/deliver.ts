@@ -1,17 +1,17 @@
-import type { Exchange, Inbox } from '@colonnade/bus';
+import type { ConnectedExchange, Inbox } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type JobRound, type NextRound, runJobsTogether } from '@colonnade/service-kit/jobs';
-import { type FeedDeps, openFeed } from './feed.ts';
+import { type JobRoundContext, type NextRound, runJobsTogether } from '@colonnade/service-kit/jobs';
+import { type InboxFeedDeps, openInboxFeed } from './feed.ts';
 import { type InboxUsage, rereadInboxUsage } from './inbox-capacity.ts';
 import { openWebhookPush, type WebhookPushDeps } from './push.ts';
 import type { RosterStore } from './roster.ts';
 import type { StreamScanner } from './scan.ts';
 import { type Subscriber, toSubscriber } from './subscriber.ts';
 
-export type DeliveryDeps = FeedDeps &
+export type DeliveryDeps = InboxFeedDeps &
   WebhookPushDeps & {
     store: RosterStore & Pick<EstateStore, 'getService'>;
-    exchange: Exchange;
+    exchange: ConnectedExchange;
   };
 
 /** The longest pause between checks of an inbox. They make up for lost advisories. */
@@ -26,7 +26,7 @@ const SWEEP_REPEAT_MS = 1000;
 export async function serveSubscriber(
   deps: DeliveryDeps & { scan: StreamScanner },
   subscriber: Subscriber,
-  round: JobRound,
+  round: JobRoundContext,
 ): Promise<NextRound> {
   const { exchange, scan, store, telemetry } = deps;
   const { service, id, wants } = subscriber;
@@ -44,12 +44,12 @@ export async function serveSubscriber(
   if (usage.subscription !== id) return;
   const push =
     wants.webhook === undefined ? undefined : await openWebhookPush(deps, subscriber, wants.webhook, inbox);
-  const feed = await openFeed(deps, subscriber, { inbox, usage }, { ...round, signal });
+  const feed = await openInboxFeed(deps, subscriber, { inbox, usage }, { ...round, signal });
   const sweep = createSweep(inbox, usage, (count) => telemetry.deadLettered(service, count));
   const jobs = {
     fillInbox: { run: feed.fill },
     moveDeadLetters: { run: sweep.run },
-    postToWebhook: { run: (jobRound: JobRound) => push?.post(jobRound.signal) },
+    postToWebhook: { run: (jobRound: JobRoundContext) => push?.post(jobRound.signal) },
   };
   telemetry.initSubscriber(service);
   await runJobsTogether(jobs, signal, ({ fillInbox, moveDeadLetters }) => {

@@ -1,9 +1,9 @@
 import {
   type Bus,
+  type ConnectedExchange,
   connectExchange,
   deriveExchangeSecret,
-  type Exchange,
-  type ExchangeClient,
+  type ExchangeClientIdentity,
   type Inbox,
   type StreamBounds,
 } from '@colonnade/bus';
@@ -16,29 +16,29 @@ import {
   zServiceName,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import type { Health, Logger } from '@colonnade/service-kit';
+import type { Logger, ReadinessTracker } from '@colonnade/service-kit';
 import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { getHostRateKey, recordAcceptedKey } from '../http/host-rate-keys.ts';
-import type { Kms } from '../kms/kms.ts';
-import { createEventIntake } from '../service-events/intake.ts';
-import { createIntakeSteps, type IntakeDeps } from '../service-events/over-nats.ts';
+import type { KmsClient } from '../kms/kms.ts';
+import { createNatsIntakeQueue } from '../service-events/intake.ts';
+import { createNatsIntakeHandlers, type NatsIntakeDeps } from '../service-events/over-nats.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { DeliveryDeps } from './deliver.ts';
 import { readInboxReaders } from './readers.ts';
-import { trackReadyInboxes } from './ready-inboxes.ts';
+import { createPreparedInboxRunner } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, serializeSubscription } from './subscriber.ts';
 import { assertWebhookAllowed, deriveWebhookSecret } from './webhook.ts';
 
-type ExchangeDeps = IntakeDeps & {
+type ExchangeDeps = NatsIntakeDeps & {
   store: EstateStore;
   bus: Bus;
-  kms: Kms;
+  kms: KmsClient;
   rates: RateLimiter;
   telemetry: Telemetry;
-  health: Health;
+  health: ReadinessTracker;
   fitness: FitnessMonitor;
   logger: Logger;
 };
@@ -47,7 +47,7 @@ type ExchangeDeps = IntakeDeps & {
  * The routes' interface to the exchange. Methods that need an exchange throw ColonnadeError `conflict` if the
  * installation has none.
  */
-export type Subscriptions = ReturnType<typeof createSubscriptions>;
+export type ExchangeGateway = ReturnType<typeof createExchangeGateway>;
 
 const LOGIN_BUDGET_MS = 4000;
 const FINAL_WRITES_TIMEOUT_MS = 2000;
@@ -58,11 +58,11 @@ export const ADD_EXCHANGE_ADVICE =
  * A background job connects to the exchange, so the rest of pillar-api works while it is down.
  * @throws ColonnadeError `misconfigured`
  */
-export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) {
+export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps) {
   const access = readAccess(config);
   const connection: ExchangeConnection = {};
-  const useInbox = trackReadyInboxes();
-  const intake = createEventIntake(createIntakeSteps(deps, config.requestBudgetMs));
+  const useInbox = createPreparedInboxRunner();
+  const intake = createNatsIntakeQueue(createNatsIntakeHandlers(deps, config.requestBudgetMs));
   const requireAccess = () => {
     if (access !== undefined) return access;
     throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE_ADVICE}`);
@@ -157,19 +157,19 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
 
 type ExchangeAccess = { servers: string; key: string };
 type ExchangeConnection = {
-  connecting?: Promise<Exchange>;
-  exchange?: Exchange;
+  connecting?: Promise<ConnectedExchange>;
+  exchange?: ConnectedExchange;
   delivered?: Promise<unknown>;
 };
 
-function requireConnected({ exchange }: ExchangeConnection): Exchange {
+function requireConnected({ exchange }: ExchangeConnection): ConnectedExchange {
   if (exchange?.isConnected()) return exchange;
   throw new Error('pillar-api is not connected to it');
 }
 
 async function withExchange<T>(
   connection: ExchangeConnection,
-  work: (exchange: Exchange) => Promise<T>,
+  work: (exchange: ConnectedExchange) => Promise<T>,
 ): Promise<T> {
   try {
     // Connection errors go only to the log, so that callers don't learn the addresses.
@@ -199,7 +199,7 @@ async function authenticateClient(
   service: string,
   key: string,
   address: string,
-): Promise<ExchangeClient | undefined> {
+): Promise<ExchangeClientIdentity | undefined> {
   const [, enrolment] = HOST_KEY_PATTERN.exec(key) ?? [];
   if (enrolment === undefined || !zServiceName.safeParse(service).success) return undefined;
   try {

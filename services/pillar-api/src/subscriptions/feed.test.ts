@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE, serviceEventSubject } from '@colonnade/contracts';
-import { type FeedDeps, openFeed } from './feed.ts';
+import { type InboxFeedDeps, openInboxFeed } from './feed.ts';
 import type { PageBus } from './pages.ts';
 import { createStreamScanner } from './scan.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
@@ -27,7 +27,7 @@ async function openShopFeed(checkLease: () => void = () => {}) {
       void received.push(...events.map(({ payload }) => JSON.parse(String(payload)).type)),
   };
   const scan = createStreamScanner(bus, async () => {});
-  const deps = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedDeps;
+  const deps = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as InboxFeedDeps;
   const start = Object.fromEntries(SOURCE_STREAMS.map((source) => [source, { seq: 0, atMs: 1 }]));
   const subscriber = {
     service: 'billing',
@@ -37,7 +37,7 @@ async function openShopFeed(checkLease: () => void = () => {}) {
   } as Subscriber;
   const usage = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
   const round = { signal: new AbortController().signal, checkLease };
-  const feed = await openFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, usage }, round);
+  const feed = await openInboxFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, usage }, round);
   scan.listen(feed.onScanned);
   await scan.read();
   const publish = (type: string): void => {

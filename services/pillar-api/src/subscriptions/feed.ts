@@ -1,10 +1,10 @@
-import type { Inbox, StoredMessage, StreamSize } from '@colonnade/bus';
+import type { Inbox, StoredMessage, StreamBoundsAndSize } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import type { JobRound, NextRound } from '@colonnade/service-kit/jobs';
+import type { JobRoundContext, NextRound } from '@colonnade/service-kit/jobs';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { openBookmark } from './bookmark.ts';
-import { type BranchDeps, readBranchLookup } from './branches.ts';
+import { type CollectionAncestryDeps, readCollectionAncestryLookup } from './branches.ts';
 import { type InboxUsage, trackInboxCapacity } from './inbox-capacity.ts';
 import { type PageBus, readStreamPage } from './pages.ts';
 import {
@@ -14,12 +14,17 @@ import {
   isStreamLikelyReplaced,
   subtractPageFromBacklog,
 } from './position.ts';
-import { estimatePageBytes, type PageSummary, type ScannedStream, type StreamScanner } from './scan.ts';
+import {
+  estimatePageBytes,
+  type ScannedPageSummary,
+  type ScannedStream,
+  type StreamScanner,
+} from './scan.ts';
 import { createSubjectMatcher, selectEvents } from './select.ts';
 import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
 
-export type FeedDeps = BranchDeps & {
+export type InboxFeedDeps = CollectionAncestryDeps & {
   bus: PageBus;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
@@ -31,7 +36,7 @@ type Feed = {
    * Moves past a page that has nothing for this subscriber, without any I/O.
    * @returns whether the job must be woken
    */
-  onScanned(source: SourceStream, summary: PageSummary | undefined): boolean;
+  onScanned(source: SourceStream, summary: ScannedPageSummary | undefined): boolean;
   /** Runs one round of the job, which copies a page of each stream. */
   fill(): Promise<NextRound>;
   /** Stores the position, after the job has stopped. */
@@ -46,11 +51,11 @@ const RETRY_MS = 100;
  * in the streams. The position is stored after the events, so a crash can repeat events but never loses any.
  * @param round its signal must abort before the scan passes a change of the subscription
  */
-export async function openFeed(
-  { bus, store, scan, telemetry, inboxEvents }: FeedDeps & { scan: Pick<StreamScanner, 'getScanned'> },
+export async function openInboxFeed(
+  { bus, store, scan, telemetry, inboxEvents }: InboxFeedDeps & { scan: Pick<StreamScanner, 'getScanned'> },
   subscriber: Subscriber,
   { inbox, usage }: { inbox: Inbox; usage: InboxUsage },
-  { signal, checkLease }: JobRound,
+  { signal, checkLease }: JobRoundContext,
 ): Promise<Feed> {
   const { service, id, wants } = subscriber;
   const bookmark = await openBookmark(inbox, subscriber, usage.incarnation);
@@ -67,7 +72,9 @@ export async function openFeed(
     const matching = page.filter(({ subject }) => matches(subject));
     if (matching.length === 0) return [];
     const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const getBranch = needsTree ? await readBranchLookup({ bus, store }, position[source].seq) : () => [];
+    const getBranch = needsTree
+      ? await readCollectionAncestryLookup({ bus, store }, position[source].seq)
+      : () => [];
     return selectEvents(wants, matching, getBranch).map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
       payload: serializeWithTrace(event, message),
@@ -186,7 +193,7 @@ export async function openFeed(
   };
 }
 
-function toCapacityShare(bytes: number, { maxBytes }: StreamSize): number {
+function toCapacityShare(bytes: number, { maxBytes }: StreamBoundsAndSize): number {
   return maxBytes > 0 ? bytes / maxBytes : 0;
 }
 

@@ -16,7 +16,7 @@ export function toGroupLease(deliveryLease: JobLeaseOptions, group: number): Job
  * Up to 0.5.0, the holder of the delivery lease serves every subscriber. Later releases keep such a process out by
  * holding that lease together, under one name. None of them releases it, because the others may still be delivering.
  */
-export function toSharedLease(deliveryLease: JobLeaseOptions): JobLeaseOptions {
+export function toSharedLegacyLease(deliveryLease: JobLeaseOptions): JobLeaseOptions {
   return {
     ...deliveryLease,
     holder: 'delivery-groups',

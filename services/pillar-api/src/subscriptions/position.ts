@@ -31,15 +31,15 @@ export const CLUSTER_SKEW_MS = 2000;
  * Reads an inbox's progress. A position is valid only for the inbox that recorded it, so a new inbox is filled from the
  * start.
  */
-export async function readProgress(
+export async function readInboxProgress(
   inbox: Inbox,
   subscriber: Subscriber,
   incarnation: string | undefined,
 ): Promise<InboxProgress> {
-  return parseProgress(await inbox.readPosition(), subscriber, incarnation);
+  return parseInboxProgress(await inbox.readPosition(), subscriber, incarnation);
 }
 
-export function parseProgress(
+export function parseInboxProgress(
   text: string | undefined,
   { start }: Subscriber,
   incarnation: string | undefined,

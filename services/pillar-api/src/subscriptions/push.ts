@@ -4,10 +4,10 @@ import { LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
-import { inAttemptSpan } from './trace.ts';
+import { inWebhookAttemptSpan } from './trace.ts';
 import { assertWebhookAllowed, deriveWebhookSecret, postWebhookEvent } from './webhook.ts';
 import {
-  isMisdated,
+  isBeyondMaxPause,
   isWebhookPaused,
   readWebhookState,
   type WebhookState,
@@ -129,7 +129,7 @@ export async function openWebhookPush(
   };
 
   const startRequest = (event: InboxEvent, signal: AbortSignal, extendedAtMs: number) => {
-    const done = inAttemptSpan(service, event, () => post(event, signal))
+    const done = inWebhookAttemptSpan(service, event, () => post(event, signal))
       .catch((error) => void errors.push(error))
       .finally(() => inFlight.delete(event));
     inFlight.set(event, { done, extendedAtMs });
@@ -142,7 +142,7 @@ export async function openWebhookPush(
     // Count from the end of a pause, or an event that always causes one would leave no time for the others.
     const { error, pausedUntilMs = 0 } = state;
     const times = [error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0];
-    const quietSinceMs = Math.max(...times.filter((ms) => !isMisdated(ms)));
+    const quietSinceMs = Math.max(...times.filter((ms) => !isBeyondMaxPause(ms)));
     return quietSinceMs + CATCH_UP_MS - Date.now();
   };
   const findWaitingEvent = async () => {

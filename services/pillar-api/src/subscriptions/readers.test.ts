@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Exchange, StreamBounds } from '@colonnade/bus';
+import type { ConnectedExchange, StreamBounds } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
 import { readInboxReaders } from './readers.ts';
 
@@ -27,7 +27,7 @@ async function readHandledSeqs(readUsage: (() => Promise<object>) | undefined, c
   };
   const [reader] = await readInboxReaders(
     store,
-    exchange as unknown as Exchange,
+    exchange as unknown as ConnectedExchange,
     { createdMs } as StreamBounds,
   );
   return ['shop', 'mill', 'bank'].map((service) => reader?.handledUntil(service));

@@ -1,8 +1,13 @@
-import type { Exchange, StreamBounds } from '@colonnade/bus';
+import type { ConnectedExchange, StreamBounds } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import type { EventReader } from '../service-events/trim.ts';
-import { getLastScannedSeq, type InboxProgress, isStreamLikelyReplaced, readProgress } from './position.ts';
+import type { EventReaderProgress } from '../service-events/trim.ts';
+import {
+  getLastScannedSeq,
+  type InboxProgress,
+  isStreamLikelyReplaced,
+  readInboxProgress,
+} from './position.ts';
 import { readSubscribers, type Subscriber } from './subscriber.ts';
 
 const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subscribers have taken';
@@ -15,9 +20,9 @@ const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subs
  */
 export async function readInboxReaders(
   store: Pick<EstateStore, 'listServices'>,
-  exchange: Exchange | undefined,
+  exchange: ConnectedExchange | undefined,
   bounds: StreamBounds,
-): Promise<EventReader[]> {
+): Promise<EventReaderProgress[]> {
   const readers = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
     const fromStart = toEventReader(subscriber, { position: subscriber.start, backlog: {} }, bounds);
     try {
@@ -32,21 +37,24 @@ export async function readInboxReaders(
   return await Promise.all(readers);
 }
 
-async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise<InboxProgress | undefined> {
+async function findProgress(
+  exchange: ConnectedExchange,
+  subscriber: Subscriber,
+): Promise<InboxProgress | undefined> {
   const inbox = exchange.getInbox(subscriber.service);
   const { subscription, incarnation } = await inbox.readUsage();
-  return subscription === subscriber.id ? await readProgress(inbox, subscriber, incarnation) : undefined;
+  return subscription === subscriber.id ? await readInboxProgress(inbox, subscriber, incarnation) : undefined;
 }
 
 /**
- * Converts an inbox's progress to an `EventReader`. In the range that a full inbox has counted, it needs only the
+ * Converts an inbox's progress to an `EventReaderProgress`. In the range that a full inbox has counted, it needs only the
  * events of the services it subscribes to.
  */
 function toEventReader(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,
   progress: InboxProgress,
   { createdMs }: Pick<StreamBounds, 'createdMs'>,
-): EventReader {
+): EventReaderProgress {
   // The inbox may have moved past `lastSeq` since it was read, so only the creation time can reveal a replaced stream.
   const isReplaced = isStreamLikelyReplaced(
     { createdMs, lastSeq: Number.POSITIVE_INFINITY },
@@ -58,12 +66,12 @@ function toEventReader(
     why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
     handledUntil(service) {
       if (isReplaced) return 0;
-      const isNamed = matchesService(patterns, service);
+      const isNamed = hasPatternForService(patterns, service);
       return isNamed ? progress.position[SOURCE].seq : getLastScannedSeq(progress, SOURCE);
     },
   };
 }
 
-export function matchesService(patterns: readonly string[], service: string): boolean {
+export function hasPatternForService(patterns: readonly string[], service: string): boolean {
   return patterns.some((pattern) => pattern.startsWith(`${service}:`) || pattern.startsWith('*:'));
 }

@@ -1,8 +1,8 @@
-import type { Exchange, Inbox } from '@colonnade/bus';
+import type { ConnectedExchange, Inbox } from '@colonnade/bus';
 import type { Subscriber } from './subscriber.ts';
 
 type UseInbox = <T>(
-  exchange: Exchange,
+  exchange: ConnectedExchange,
   subscriber: Subscriber,
   work: (inbox: Inbox) => Promise<T>,
 ) => Promise<T>;
@@ -14,7 +14,7 @@ const READY_TTL_MS = 10_000;
  * Returns a function that runs `work` on a subscriber's inbox, creating the inbox if necessary. An inbox that was just
  * checked is trusted until it fails or is reset, which saves each poll and acknowledgment two requests.
  */
-export function trackReadyInboxes(): UseInbox {
+export function createPreparedInboxRunner(): UseInbox {
   const readyInboxes = new Map<string, ReadyInbox>();
   const prepare = async (inbox: Inbox, id: string): Promise<ReadyInbox> => {
     // If either read fails, `prepare` repairs the inbox or throws the cause.

@@ -1,5 +1,5 @@
 import type { EstateStore } from '@colonnade/estate-store';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { readServices } from './subscriber.ts';
 
 export type RosterStore = Pick<EstateStore, 'snapshot' | 'listServices'>;
@@ -13,7 +13,7 @@ export function createRosterReader(store: RosterStore): () => Promise<ServiceRos
   let cached: { version: string; roster: ServiceRoster } | undefined;
   let lastRead: Promise<unknown> = Promise.resolve();
   const read = async (): Promise<ServiceRoster> => {
-    const { clock } = await readChanges(store, undefined);
+    const { clock } = await readClockAndChangedKeys(store, undefined);
     const version = `${clock.incarnation} ${clock.tick}`;
     if (cached?.version !== version)
       cached = {

@@ -1,4 +1,4 @@
-import type { StoredMessage, StreamSize } from '@colonnade/bus';
+import type { StoredMessage, StreamBoundsAndSize } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { estimateEventBytes } from '../service-events/usage.ts';
@@ -6,10 +6,10 @@ import { createPageCache, type PageBus, type PageCache } from './pages.ts';
 import { SOURCE_STREAMS, type SourceStream } from './subscriber.ts';
 
 /** A stream as far as it has been scanned, so `bounds.lastSeq` may be behind the server's. No feed reads beyond it. */
-export type ScannedStream = { bounds: StreamSize; pages: PageCache };
+export type ScannedStream = { bounds: StreamBoundsAndSize; pages: PageCache };
 
 /** Summarizes a page from which no event is missing. */
-export type PageSummary = {
+export type ScannedPageSummary = {
   afterSeq: number;
   untilSeq: number;
   atMs: number;
@@ -18,10 +18,10 @@ export type PageSummary = {
 };
 
 /** Gets no summary if something happened that every feed must look at, such as a hole or a replaced stream. */
-type Listener = (source: SourceStream, summary: PageSummary | undefined) => void;
+type Listener = (source: SourceStream, summary: ScannedPageSummary | undefined) => void;
 type ScanStep = ScannedStream & {
   source: SourceStream;
-  summary?: PageSummary | undefined;
+  summary?: ScannedPageSummary | undefined;
   hasMore?: boolean;
 };
 
@@ -90,7 +90,7 @@ async function readStep(
   };
 }
 
-function isContinuation(previous: StreamSize, current: StreamSize): boolean {
+function isContinuation(previous: StreamBoundsAndSize, current: StreamBoundsAndSize): boolean {
   return (
     current.createdMs === previous.createdMs &&
     current.maxBytes === previous.maxBytes &&
@@ -102,7 +102,7 @@ function summarizePage(
   page: readonly StoredMessage[],
   afterSeq: number,
   untilSeq: number,
-): PageSummary | undefined {
+): ScannedPageSummary | undefined {
   const last = page.at(-1);
   if (last === undefined || page.length < untilSeq - afterSeq) return undefined;
   const subjects = [...new Set(page.map(({ subject }) => subject))];

@@ -1,7 +1,7 @@
 import type { StoredMessage } from '@colonnade/bus';
 import {
   type EstateEventType,
-  EVENT_DATA,
+  EVENT_DATA_SCHEMAS,
   isInScope,
   matchesEvent,
   parseEventSubject,
@@ -16,7 +16,7 @@ import { parseEnvTarget } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 
 /** Returns the IDs of a collection and its ancestors as of an event's clock. */
-export type BranchLookup = (id: string, clock: number) => readonly string[];
+export type CollectionAncestryLookup = (id: string, clock: number) => readonly string[];
 
 const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   collection: 'collection',
@@ -28,12 +28,12 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
 const MAX_CACHED_SUBJECTS = 1000;
 
 const zPillarLocation = zPillarEventLocation.omit({ pillarenv: true });
-const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
+const zScopes = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true });
 /**
  * Collection, minion, template and task events identify their subject in `id`. The event for a failed inventory has
  * none.
  */
-const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
+const zId = EVENT_DATA_SCHEMAS['minion.updated'].pick({ id: true }).partial();
 
 /** Events that change many pillars at once without an event for each. Subscribers to pillar events get these too. */
 const IMPLIED_EVENT_TYPES: Readonly<Record<string, readonly EstateEventType[]>> = {
@@ -71,7 +71,7 @@ export function createSubjectMatcher(patterns: readonly string[]): (subject: str
 export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
-  getBranch: BranchLookup,
+  getBranch: CollectionAncestryLookup,
 ): { message: StoredMessage; event: ValueObject }[] {
   return messages.flatMap((message) => {
     const { service, type } = parseEventSubject(message.subject);

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
 import { EVENTS_STREAM, LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
-import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 
 export const SOURCE_STREAMS = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
 export type SourceStream = (typeof SOURCE_STREAMS)[number];
@@ -16,7 +16,7 @@ export type Subscriber = { service: string; id: string; wants: Subscription; sta
 export function toSubscriber({
   id,
   subscription,
-}: Pick<ServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
+}: Pick<OutsideServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
   return subscription === undefined ? undefined : { service: id, ...JSON.parse(subscription) };
 }
 
@@ -53,8 +53,10 @@ export async function readSubscribers(
 }
 
 /** @throws ColonnadeError `unavailable` */
-export async function readServices(store: Pick<EstateStore, 'listServices'>): Promise<ServiceRecord[]> {
-  const services: ServiceRecord[] = [];
+export async function readServices(
+  store: Pick<EstateStore, 'listServices'>,
+): Promise<OutsideServiceRecord[]> {
+  const services: OutsideServiceRecord[] = [];
   let after: string | undefined;
   do {
     const { rows, next } = await store.listServices({ after, limit: LIMITS.pageRows });

@@ -44,7 +44,11 @@ export function tracePolledEvents(subscriber: string, events: readonly InboxEven
 }
 
 /** Runs one attempt to post an event to a webhook, in the event's trace. */
-export function inAttemptSpan<T>(subscriber: string, event: InboxEvent, post: () => Promise<T>): Promise<T> {
+export function inWebhookAttemptSpan<T>(
+  subscriber: string,
+  event: InboxEvent,
+  post: () => Promise<T>,
+): Promise<T> {
   return isTracing() ? withSpan(...buildSpanArgs('deliver', 'client', subscriber, event), post) : post();
 }
 

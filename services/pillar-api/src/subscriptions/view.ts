@@ -1,7 +1,7 @@
 import type { Bus, Inbox } from '@colonnade/bus';
 import { toIsoTime } from '../estate/view-fields.ts';
 import { countFreeSlots } from './inbox-capacity.ts';
-import { type InboxProgress, readProgress } from './position.ts';
+import { type InboxProgress, readInboxProgress } from './position.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 import { isWebhookPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
 
@@ -23,7 +23,7 @@ export async function buildSubscriptionView(
     unacknowledged,
     dead_letters: usage.dead,
     is_full: countFreeSlots(usage, inboxEvents) === 0,
-    ...(await buildBacklogView(bus, await readProgress(inbox, subscriber, usage.incarnation))),
+    ...(await buildBacklogView(bus, await readInboxProgress(inbox, subscriber, usage.incarnation))),
     ...(wants.webhook !== undefined && toWebhookView(await readWebhookState(inbox, wants.webhook))),
   };
 }

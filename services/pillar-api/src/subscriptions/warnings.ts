@@ -1,5 +1,5 @@
 import { matchesEvent, type Subscription } from '@colonnade/contracts';
-import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
+import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 import { getEventTypes } from '../service-events/event-types.ts';
 import { readServices } from './subscriber.ts';
 
@@ -21,7 +21,7 @@ export async function checkUnmatchedPatterns(
   return warnings.length === 0 ? {} : { warnings };
 }
 
-function findPatternWarning(pattern: string, services: readonly ServiceRecord[]): string | undefined {
+function findPatternWarning(pattern: string, services: readonly OutsideServiceRecord[]): string | undefined {
   const [name] = pattern.split(':');
   const matchingServices = services.filter(({ id }) => name === '*' || id === name);
   const types = matchingServices.flatMap((service) =>

@@ -25,11 +25,11 @@ export function writeWebhookState(inbox: Inbox, state: WebhookState): Promise<vo
 }
 
 export function isWebhookPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
-  return pausedUntilMs > Date.now() && !isMisdated(pausedUntilMs);
+  return pausedUntilMs > Date.now() && !isBeyondMaxPause(pausedUntilMs);
 }
 
 /** A time beyond the longest pause was recorded under a wrong date. */
-export function isMisdated(timeMs: number): boolean {
+export function isBeyondMaxPause(timeMs: number): boolean {
   return isFromFuture(timeMs - LIMITS.webhookPauseMs);
 }
 

@@ -1,9 +1,9 @@
-import type { JobRound, RunningJob } from '@colonnade/service-kit/jobs';
+import type { JobRoundContext, RunningJob } from '@colonnade/service-kit/jobs';
 import { getDeliveryGroup } from './groups.ts';
 import type { ServiceRoster } from './roster.ts';
 import { type Subscriber, toSubscriber } from './subscriber.ts';
 
-type CheckLease = JobRound['checkLease'];
+type CheckLease = JobRoundContext['checkLease'];
 type Worker = { group: number; subscription: string | undefined; job: RunningJob; stopping?: Promise<void> };
 
 export type DeliveryWorkers = {

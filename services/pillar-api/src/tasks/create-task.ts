@@ -2,26 +2,26 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   LIMITS,
-  missingRecordOptions,
-  type NamedValue,
+  missingRecordErrorOptions,
+  type NamedPillarValue,
   type TaskCreate,
   taskTarget,
 } from '@colonnade/contracts';
-import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, TaskDraft, TaskTemplateRecord } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import type { HandlerInput } from '../http/route.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
-import { parseIdentityBlock, toStoredDelivery } from './identity-block.ts';
+import { parseIdentityBlock, toStoredTokenDelivery } from './identity-block.ts';
 import { draftTemplateDefaults, readTemplateDefaults } from './template-defaults.ts';
 
 export type CreateTaskDeps = {
   store: Pick<EstateStore, 'getTemplate' | 'listPillars'>;
-  kms: Kms;
+  kms: KmsClient;
   schemas: SchemaEngine;
 };
 
@@ -38,7 +38,7 @@ type TaskDrafts = {
  * defaults for the template. A secret is encrypted separately for each place where it is stored.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `forbidden` | any crypto-kms error
  */
-export async function draftTask(
+export async function draftTaskCreation(
   deps: CreateTaskDeps,
   request: CreateTaskRequest,
   nowMs: number,
@@ -46,7 +46,7 @@ export async function draftTask(
   const { body, principal } = request;
   const template = await deps.store.getTemplate(body.tpl_id);
   if (template === undefined)
-    throw createFieldError('tpl_id', 'no such template', missingRecordOptions('template'));
+    throw createFieldError('tpl_id', 'no such template', missingRecordErrorOptions('template'));
   await requirePermissionOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
   const target = taskTarget(newTaskId(nowMs));
   await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
@@ -54,7 +54,7 @@ export async function draftTask(
   await checkValues(deps, request, template, values);
   const delivery = await permitDelivery(deps.kms, request, template, target.tgtId);
   const drafts: TaskDrafts = {
-    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...toStoredDelivery(delivery) },
+    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...toStoredTokenDelivery(delivery) },
     pillars: [],
     mutations: [],
   };
@@ -77,9 +77,9 @@ export async function draftTask(
  * allowed to reveal them.
  */
 async function permitDelivery(
-  kms: Kms,
+  kms: KmsClient,
   { principal, body, call }: CreateTaskRequest,
-  template: TemplateRecord,
+  template: TaskTemplateRecord,
   task: string,
 ) {
   const { file, ...tokenOptions } = body.identity ?? parseIdentityBlock(template.schema) ?? { file: false };
@@ -118,12 +118,12 @@ function newTaskId(nowMs: number): string {
 async function readRequestedDefaults(
   deps: CreateTaskDeps,
   request: CreateTaskRequest,
-  template: TemplateRecord,
-): Promise<NamedValue[]> {
+  template: TaskTemplateRecord,
+): Promise<NamedPillarValue[]> {
   const names = request.body.from_defaults ?? [];
   if (names.length === 0) return [];
   const savedDefaults = await readTemplateDefaults(deps.store, template.id, request.principal.sub);
-  const values: NamedValue[] = [];
+  const values: NamedPillarValue[] = [];
   for (const [index, name] of names.entries()) {
     const pillar = savedDefaults.find((candidate) => candidate.name === name);
     if (pillar === undefined)
@@ -144,8 +144,8 @@ async function readRequestedDefaults(
 async function checkValues(
   deps: CreateTaskDeps,
   { principal }: CreateTaskRequest,
-  template: TemplateRecord,
-  values: readonly NamedValue[],
+  template: TaskTemplateRecord,
+  values: readonly NamedPillarValue[],
 ): Promise<void> {
   if (values.length > LIMITS.pillarsPerTask)
     throw createFieldError('pillars', `more than ${LIMITS.pillarsPerTask}`);

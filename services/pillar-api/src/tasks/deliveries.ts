@@ -2,12 +2,12 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, isLiveTask, type TaskRecord } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { includeDescendants } from '../minions/reach.ts';
-import { parseTaskDelivery } from './identity-block.ts';
+import { parseTaskTokenDelivery } from './identity-block.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listTasks' | 'getMinion' | 'listMinions' | 'listCollections'>;
 
 /** Lists the active tasks that deliver a token to this master's minions, along with those minions. */
-export async function listTaskDeliveries(store: Store, master: string) {
+export async function listTaskTokenDeliveries(store: Store, master: string) {
   const minionsByTask = new Map<string, string[]>();
   // Read the states in this order, so that a task that starts running in between is not missed.
   for (const state of ['created', 'running'] as const) {
@@ -23,9 +23,9 @@ export async function listTaskDeliveries(store: Store, master: string) {
  * Returns the details that crypto-kms needs to issue a task's token to this master.
  * @throws ColonnadeError `not_found`
  */
-export async function requireTaskDelivery(store: Store, master: string, id: string) {
+export async function requireTaskTokenDelivery(store: Store, master: string, id: string) {
   const task = await store.getTask(id);
-  const delivery = task && parseTaskDelivery(task);
+  const delivery = task && parseTaskTokenDelivery(task);
   if (task && delivery && (await listRecipients(store, task, master)).length > 0) {
     return { task: id, template: task.templateId, ...delivery };
   }

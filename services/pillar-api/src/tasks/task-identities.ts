@@ -11,12 +11,12 @@ import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { TaskStates } from './task-states.ts';
+import type { TaskStatePublisher } from './task-states.ts';
 
 /** Issues the identity that a task gets when it is created. */
-export type TaskIdentities = {
+export type TaskIdentityIssuer = {
   /**
    * @returns the identity, or the reason that the task's creator cannot have one, in which case the master reads the
    * task's pillars instead
@@ -26,12 +26,12 @@ export type TaskIdentities = {
 
 type IssueResult = Pick<z.output<typeof zTaskCreated>, 'identity' | 'identity_refused'>;
 
-export function createTaskIdentities(deps: {
+export function createTaskIdentityIssuer(deps: {
   store: Pick<EstateStore, 'getTask'>;
-  kms: Pick<Kms, 'issueTask'>;
-  taskStates: Pick<TaskStates, 'announce'>;
+  kms: Pick<KmsClient, 'issueTask'>;
+  taskStates: Pick<TaskStatePublisher, 'announce'>;
   telemetry: Pick<Telemetry, 'taskWithoutIdentity'>;
-}): TaskIdentities {
+}): TaskIdentityIssuer {
   const { store, kms, taskStates, telemetry } = deps;
   return {
     async issue(principal, id, call) {
@@ -58,7 +58,7 @@ function toRefusedResult({ code, message: detail }: ColonnadeError): IssueResult
  * for the task.
  */
 async function tryIssueToken(
-  kms: Pick<Kms, 'issueTask'>,
+  kms: Pick<KmsClient, 'issueTask'>,
   principal: Principal,
   task: Pick<TaskRecord, 'id' | 'templateId'>,
   call: CallContext,
@@ -77,7 +77,7 @@ type IdentityToken = z.output<typeof zIdentityToken>;
 
 /** Asks crypto-kms to issue a task's identity, using the caller's grant. The caller becomes its owner. */
 export async function issueTaskToken(
-  kms: Pick<Kms, 'issueTask'>,
+  kms: Pick<KmsClient, 'issueTask'>,
   principal: Pick<Principal, 'withGrant'>,
   task: { id: string; templateId: string },
   call: CallContext,

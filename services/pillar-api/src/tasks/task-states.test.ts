@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, parseTaskStateSubject, TASK_HEARTBEAT_SUBJECT } from '@colonnade/contracts';
+import { ColonnadeError, parseTaskStateSubject, TASK_BUCKET_HEARTBEAT_SUBJECT } from '@colonnade/contracts';
 import type { TaskRecord } from '@colonnade/estate-store';
-import { createTaskStates, type TaskStatesDeps } from './task-states.ts';
+import { createTaskStatePublisher, type TaskStatePublisherDeps } from './task-states.ts';
 
 const ids = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(8)}-0000-4000-8000-000000000000`);
 
@@ -18,14 +18,15 @@ test('an entry that fails is written in the next round, and the others are not w
     }),
     listTasks: async ({ state }: { state: string }) => ({ rows: state === 'running' ? rows : [] }),
     getTask: async (id: string) => rows.find((row) => row.id === id),
-  } as unknown as TaskStatesDeps['store'];
-  const states = createTaskStates({
+  } as unknown as TaskStatePublisherDeps['store'];
+  const states = createTaskStatePublisher({
     store,
     onError: () => assert.fail(),
     bus: {
       readEntries: async () => [],
       async putEntry(subject) {
-        const id = subject === TASK_HEARTBEAT_SUBJECT ? 'beat' : (parseTaskStateSubject(subject) ?? '');
+        const id =
+          subject === TASK_BUCKET_HEARTBEAT_SUBJECT ? 'beat' : (parseTaskStateSubject(subject) ?? '');
         if (id === ids[1] && isUnavailable) throw new ColonnadeError('bus_unavailable', 'not stored');
         written.push(id);
         return true;

@@ -3,18 +3,18 @@ import {
   decode,
   encode,
   parseTaskStateSubject,
-  TASK_HEARTBEAT_SUBJECT,
+  TASK_BUCKET_HEARTBEAT_SUBJECT,
   TASK_STATES_STREAM,
   taskStateSubject,
-  zTaskEntry,
-  zTaskHeartbeat,
+  zTaskBucketHeartbeat,
+  zTaskLivenessEntry,
 } from '@colonnade/contracts';
 import { type EstateStore, isEndState, type TaskRecord } from '@colonnade/estate-store';
-import { readChanges } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 type StatesStore = Pick<EstateStore, 'listTasks' | 'getTask' | 'snapshot'>;
 
-export type TaskStatesDeps = {
+export type TaskStatePublisherDeps = {
   store: StatesStore;
   bus: Pick<Bus, 'readEntries' | 'putEntry'>;
   nowMs?: () => number;
@@ -23,7 +23,7 @@ export type TaskStatesDeps = {
 };
 
 /** Publishes which tasks are active, for services that do not read the estate. */
-export type TaskStates = {
+export type TaskStatePublisher = {
   /**
    * Runs one round of the job, which writes the changed entries and then a heartbeat.
    * @throws ColonnadeError if the store or the bus fails
@@ -46,7 +46,7 @@ const MINUTE_MS = 60_000;
  * written only if there is no entry yet, while an "ended" entry replaces any other, so no order of writes can revive an
  * ended task. The heartbeat after each round signals that everything known by then has been written.
  */
-export function createTaskStates(deps: TaskStatesDeps): TaskStates {
+export function createTaskStatePublisher(deps: TaskStatePublisherDeps): TaskStatePublisher {
   const state: PublishState = { since: undefined, unwritten: [] };
   return {
     publish: () => publishChanges(deps, state),
@@ -61,9 +61,9 @@ type PublishState = {
   unwritten: readonly string[];
 };
 
-async function publishChanges(deps: TaskStatesDeps, state: PublishState): Promise<void> {
+async function publishChanges(deps: TaskStatePublisherDeps, state: PublishState): Promise<void> {
   const { store, bus } = deps;
-  const { clock, changed } = await readChanges(store, state.since);
+  const { clock, changed } = await readClockAndChangedKeys(store, state.since);
   const attempts = createWriteAttempts();
   for (const id of state.unwritten) await attempts.run(id, () => writeTask(deps, id));
   if (state.since === undefined || changed === 'all') await writeAll(deps, attempts);
@@ -71,7 +71,10 @@ async function publishChanges(deps: TaskStatesDeps, state: PublishState): Promis
   state.since = clock;
   state.unwritten = [...attempts.failed.keys()];
   for (const error of attempts.failed.values()) throw error;
-  await bus.putEntry(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: clock.tick }));
+  await bus.putEntry(
+    TASK_BUCKET_HEARTBEAT_SUBJECT,
+    encode(zTaskBucketHeartbeat, { v: 1, count: clock.tick }),
+  );
 }
 
 type WriteAttempts = {
@@ -105,7 +108,7 @@ function createWriteAttempts(): WriteAttempts {
 }
 
 async function writeChanged(
-  deps: TaskStatesDeps,
+  deps: TaskStatePublisherDeps,
   changed: readonly string[],
   attempts: WriteAttempts,
 ): Promise<void> {
@@ -117,7 +120,7 @@ async function writeChanged(
 }
 
 /** Rereads the task, because only the store knows its current state. */
-async function writeTask(deps: TaskStatesDeps, id: string): Promise<void> {
+async function writeTask(deps: TaskStatePublisherDeps, id: string): Promise<void> {
   const task = await deps.store.getTask(id);
   if (task === undefined || !isLive(task, deps)) await putEnded(deps, id);
   else await putLive(deps, task);
@@ -127,7 +130,7 @@ async function writeTask(deps: TaskStatesDeps, id: string): Promise<void> {
  * Writes every active task, and ends any other task that the bucket shows as active, because a restored store may be
  * older than the bucket.
  */
-async function writeAll(deps: TaskStatesDeps, attempts: WriteAttempts): Promise<void> {
+async function writeAll(deps: TaskStatePublisherDeps, attempts: WriteAttempts): Promise<void> {
   const { store, bus } = deps;
   const liveIds = new Set<string>();
   for (const state of ['created', 'running'] as const) {
@@ -143,21 +146,21 @@ async function writeAll(deps: TaskStatesDeps, attempts: WriteAttempts): Promise<
   }
   for (const { subject, payload } of await bus.readEntries(TASK_STATES_STREAM, 0)) {
     const id = parseTaskStateSubject(subject);
-    if (id === undefined || liveIds.has(id) || !decode(zTaskEntry, payload).live) continue;
+    if (id === undefined || liveIds.has(id) || !decode(zTaskLivenessEntry, payload).live) continue;
     // Reread the task, because it may have been created after the list was read.
     await attempts.run(id, () => writeTask(deps, id));
   }
 }
 
-function isLive({ state, expiresAtMs }: TaskRecord, { nowMs = Date.now }: TaskStatesDeps): boolean {
+function isLive({ state, expiresAtMs }: TaskRecord, { nowMs = Date.now }: TaskStatePublisherDeps): boolean {
   return !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > nowMs());
 }
 
 async function putLive(
-  { bus, nowMs = Date.now }: TaskStatesDeps,
+  { bus, nowMs = Date.now }: TaskStatePublisherDeps,
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
-  const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
+  const entry = encode(zTaskLivenessEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
   // If the task has an expiry, its entry expires ENDED_RETENTION_S later, plus a minute for clock skew.
   const ttlOption =
     expiresAtMs === undefined
@@ -166,7 +169,7 @@ async function putLive(
   await bus.putEntry(taskStateSubject(id), entry, { ifAbsent: true, ...ttlOption });
 }
 
-async function putEnded({ bus }: TaskStatesDeps, id: string): Promise<void> {
-  const entry = encode(zTaskEntry, { v: 1, live: false, expires_at_ms: null });
+async function putEnded({ bus }: TaskStatePublisherDeps, id: string): Promise<void> {
+  const entry = encode(zTaskLivenessEntry, { v: 1, live: false, expires_at_ms: null });
   await bus.putEntry(taskStateSubject(id), entry, { ttlS: ENDED_RETENTION_S });
 }

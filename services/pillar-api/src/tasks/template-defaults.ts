@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError, LIMITS, type NamedValue, taskTemplateTarget } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, type NamedPillarValue, taskTemplateTarget } from '@colonnade/contracts';
 import type { EstateStore, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { requirePermissionOn } from '../auth/rights.ts';
 import { iterateRows } from '../estate/estate.ts';
 import type { HandlerInput } from '../http/route.ts';
-import type { Kms } from '../kms/kms.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { sealForStore } from '../secrets/seal.ts';
 
@@ -28,10 +28,10 @@ export async function readTemplateDefaults(
  * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` (too many) | any crypto-kms error
  */
 export async function draftTemplateDefaults(
-  deps: { store: Pick<EstateStore, 'listPillars'>; kms: Kms },
+  deps: { store: Pick<EstateStore, 'listPillars'>; kms: KmsClient },
   caller: Caller,
   templateId: string,
-  change: { pillars: readonly NamedValue[]; remove: readonly string[] },
+  change: { pillars: readonly NamedPillarValue[]; remove: readonly string[] },
 ): Promise<Mutation[]> {
   const savedDefaults = await readTemplateDefaults(deps.store, templateId, caller.principal.sub);
   const defaultsByName = new Map(savedDefaults.map((pillar) => [pillar.name, pillar]));

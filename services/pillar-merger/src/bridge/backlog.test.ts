@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createBacklogTracker } from './in-flight.ts';
+import { createWaitTimeTracker } from './in-flight.ts';
 
 test('the backlog reports the longest wait of the last few seconds, then forgets it', () => {
   let nowMs = 0;
-  const backlog = createBacklogTracker(() => nowMs);
+  const backlog = createWaitTimeTracker(() => nowMs);
   assert.equal(backlog.oldestMs(), 0);
   backlog.recordAge(1500);
   backlog.recordAge(20);

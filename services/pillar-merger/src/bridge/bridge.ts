@@ -1,21 +1,26 @@
-import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
+import type { FallbackFitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 import type { MergeHandler } from '../merge-handler.ts';
 import { createMergerName } from '../merger-name.ts';
 import { createFitnessRegistry } from './fitness-registry.ts';
-import { addRefresh, type RefreshRequest, removeIdleConsumer, type StreamViolation } from './functions.ts';
+import {
+  addRefresh,
+  type PillarRefreshRequest,
+  removeIdleConsumer,
+  type StreamViolation,
+} from './functions.ts';
 import { type EntryOutcome, type HandleEntryDeps, handleEntry } from './handle-entry.ts';
-import { createBacklogTracker, createInFlightEntries } from './in-flight.ts';
+import { createInFlightEntries, createWaitTimeTracker } from './in-flight.ts';
 import { type BridgeEntry, getEntryTimeMs } from './messages.ts';
 import { startReadLoop } from './read-loop.ts';
 import type { RecoveryOptions } from './recovery.ts';
-import { createRedis, fromRedisError, isUnknownFunctionError, type RedisAddress } from './redis.ts';
-import { createReplyStore } from './replies.ts';
+import { createRedis, fromRedisError, isUnknownFunctionError, type RedisConnectionConfig } from './redis.ts';
+import { createBatchingReplyWriter } from './replies.ts';
 import { type BridgeSession, createBridgeSession, type SessionTelemetry } from './session.ts';
-import { createRequestStreams, createStreamViolationRecorder } from './streams.ts';
+import { createRequestStreamRegistry, createStreamViolationRecorder } from './streams.ts';
 
 type BridgeOptions = MergeHandler & {
-  redis: RedisAddress;
+  redis: RedisConnectionConfig;
   requireSealed: boolean;
   /** The maximum number of requests handled at once. */
   concurrency: number;
@@ -52,13 +57,13 @@ export type Bridge = AsyncDisposable & {
   check(): Promise<void>;
   /** Throws if Redis cannot be used. */
   ping(): Promise<void>;
-  fallbackRegistry: FitnessRegistry;
+  fallbackRegistry: FallbackFitnessRegistry;
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.
    * @throws ColonnadeError `redis_unavailable`
    */
-  addRefresh(refresh: RefreshRequest): Promise<string>;
+  addRefresh(refresh: PillarRefreshRequest): Promise<string>;
 };
 
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
@@ -67,7 +72,7 @@ export function createBridge(options: BridgeOptions): Bridge {
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
   const recordStreamViolation = createStreamViolationRecorder(options.recordRefusal, telemetry.recordFailed);
-  const streams = createRequestStreams((violation) => {
+  const streams = createRequestStreamRegistry((violation) => {
     telemetry.streamRepaired(violation);
     recordStreamViolation(violation);
   });
@@ -80,7 +85,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     requireSealed: options.requireSealed,
     wake: options.wakeSession,
   });
-  const backlog = createBacklogTracker();
+  const backlog = createWaitTimeTracker();
   const handleDeps = createHandleDeps(options, commands, session);
   const inFlight = createInFlightEntries(options.concurrency, (entry) => handleEntry(entry, handleDeps));
   const longestWaitMs = () => backlog.oldestMs() + budget.longestWaitMs();
@@ -153,7 +158,7 @@ function connect(
 }
 
 function createHandleDeps(options: BridgeOptions, commands: Redis, session: BridgeSession): HandleEntryDeps {
-  const storeReply = createReplyStore(commands);
+  const storeReply = createBatchingReplyWriter(commands);
   return {
     budget: options.budget,
     merge: options.merge,

@@ -2,7 +2,7 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { findLibraryConflicts } from './functions.ts';
-import { findRefusedCommands, ignoreRefusal } from './probe-commands.ts';
+import { findRefusedCommands, undefinedIfCommandRefused } from './probe-commands.ts';
 
 /** The bridge stays down while there are `faults`, but it works in spite of `warnings`. */
 export type RedisFindings = { faults: string[]; warnings: string[] };
@@ -42,7 +42,7 @@ const MIN_MAJOR = 7;
  * @throws the client's error if the connection fails, or leads to a replica
  */
 export async function checkRedis(redis: Redis, options: CheckOptions): Promise<RedisFindings> {
-  const info = await ignoreRefusal(redis.info());
+  const info = await undefinedIfCommandRefused(redis.info());
   const version = /redis_version:(\d+)/u.exec(info ?? '')?.[1];
   const results = [checkMode(info)];
   const collect = (key: keyof Findings) => results.flatMap((findings) => findings[key] ?? []);
@@ -72,7 +72,7 @@ function checkMode(info: string | undefined): Findings {
 
 async function readSettings(redis: Redis, info = ''): Promise<ReadonlyMap<string, string>> {
   const names = Object.keys({ ...REQUIRED_SETTINGS, ...REQUIRED_IF_SUPPORTED, ...MIN_SIZE_SETTINGS });
-  const flat = ((await ignoreRefusal(redis.config('GET', ...names))) ?? []) as string[];
+  const flat = ((await undefinedIfCommandRefused(redis.config('GET', ...names))) ?? []) as string[];
   const settings = new Map<string, string>();
   // Managed services disable CONFIG, but INFO has this setting too.
   const policy = /maxmemory_policy:(\S+)/u.exec(info)?.[1];
@@ -111,7 +111,7 @@ function checkSizes(settings: ReadonlyMap<string, string>): Findings {
 }
 
 async function checkLibraries(redis: Redis): Promise<Findings> {
-  const problems = await ignoreRefusal(findLibraryConflicts(redis));
+  const problems = await undefinedIfCommandRefused(findLibraryConflicts(redis));
   if (problems !== undefined) return { faults: problems };
   return {
     warnings: [

@@ -1,6 +1,6 @@
 import { BRIDGE_HEALTHY_KEY } from '@colonnade/contracts';
 import { withTimeout } from '@colonnade/service-kit';
-import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
+import type { FallbackFitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 
 /** Longer than the time between two checks, but shorter than a failure must last, in case all mergers share it. */
@@ -8,7 +8,7 @@ const FITNESS_TTL_MS = 5000;
 const REPLY_TIMEOUT_MS = 1000;
 
 /** Lets a merger that has lost NATS learn through Redis that another merger can answer the masters. */
-export function createFitnessRegistry(commands: Redis, consumer: string): FitnessRegistry {
+export function createFitnessRegistry(commands: Redis, consumer: string): FallbackFitnessRegistry {
   // A Redis that doesn't answer proves nothing, and the bridge reports the outage.
   const waitForReply = (command: Promise<string | null>) =>
     withTimeout(command, REPLY_TIMEOUT_MS, () => new Error('Redis is slow')).catch(() => null);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import {
+  BRIDGE_CONSUMER_GROUP,
   BRIDGE_FN_GUARD,
-  BRIDGE_GROUP,
   bridgeRefreshKey,
   bridgeRequestKey,
   encode,
@@ -66,7 +66,7 @@ export async function removeIdleConsumer(
     FN_FORGET,
     1,
     bridgeRequestKey(master),
-    BRIDGE_GROUP,
+    BRIDGE_CONSUMER_GROUP,
     consumer,
     minIdleMs,
   );
@@ -86,13 +86,13 @@ const MAX_ID_AHEAD_MS = 60_000;
 
 /** Creates a master's stream and its group if they are missing, and repairs damage caused by direct Redis commands. */
 export async function repairStream(redis: Redis, master: string): Promise<StreamViolation | undefined> {
-  const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, MAX_ID_AHEAD_MS];
+  const args = [BRIDGE_CONSUMER_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, MAX_ID_AHEAD_MS];
   const reply = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
   const [kind, dropped] = reply as [StreamViolation['kind'] | 'none', number];
   return kind === 'none' ? undefined : { master, kind, dropped };
 }
 
-export type RefreshRequest = { master: string; generation: string; minions: readonly string[] };
+export type PillarRefreshRequest = { master: string; generation: string; minions: readonly string[] };
 
 /** An unused refresh stream expires after this long. The Salt engine would drop entries that old anyway. */
 const REFRESH_STREAM_TTL_MS = 86_400_000;
@@ -105,7 +105,7 @@ const REFRESH_STREAM_TTL_MS = 86_400_000;
  */
 export async function addRefresh(
   redis: Redis,
-  { master, generation, minions }: RefreshRequest,
+  { master, generation, minions }: PillarRefreshRequest,
 ): Promise<string> {
   const key = bridgeRefreshKey(master);
   const data = Buffer.from(encode(zBridgeRefresh, { v: 1, generation, minions: [...minions] }));

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BRIDGE_EVENT, encodeText, zBridgeRequest } from '@colonnade/contracts';
+import { encodeText, GET_PILLAR_EVENT, zBridgeRequest } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
-import { type OutcomeReporter, withBridgeOutcomes } from '../outcomes.ts';
+import { type OutcomeReporter, withBridgeOutcomeRecording } from '../outcomes.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
 import type { StoredReply } from './replies.ts';
 
@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000;
 function buildEntry(startMs: number, ttlMs: number) {
   const request = {
     v: 1,
-    event: BRIDGE_EVENT,
+    event: GET_PILLAR_EVENT,
     master: 'm1',
     minion_id: 'web',
     pillarenv: 'base',
@@ -78,7 +78,10 @@ test('a request that was taken over is no failure of the minion if its first mer
   const collectCodes = async (startMs: number, deliveries: number) => {
     const codes: string[] = [];
     const outcomes: Partial<OutcomeReporter> = { record: ({ code }) => void codes.push(code) };
-    const telemetry = withBridgeOutcomes({ outcome(_: EntryOutcome) {} }, outcomes as OutcomeReporter);
+    const telemetry = withBridgeOutcomeRecording(
+      { outcome(_: EntryOutcome) {} },
+      outcomes as OutcomeReporter,
+    );
     for (const outcome of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
       telemetry.outcome(outcome);
     return codes;

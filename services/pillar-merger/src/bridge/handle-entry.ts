@@ -18,10 +18,10 @@ import {
   type MergeHandler,
   TIMEOUT_MARGIN_MS,
 } from '../merge-handler.ts';
-import { handleStatus, type StatusDeps } from './handle-status.ts';
+import { handleMasterStatus, type MasterStatusDeps } from './handle-status.ts';
 import {
   type BridgeEntry,
-  findClockError,
+  findClockSkewError,
   getEntryTimeMs,
   getRequestTtlMs,
   parseRequest,
@@ -31,7 +31,7 @@ import {
   toBridgeError,
 } from './messages.ts';
 import type { StoredReply } from './replies.ts';
-import type { OpenedRequest, OpenSeal } from './seals.ts';
+import type { OpenedRequest, SealOpener } from './seals.ts';
 
 /** The outcome of one entry. `lost` means that the reply was not stored, although another merger may still answer. */
 export type EntryOutcome = {
@@ -47,8 +47,8 @@ export type EntryOutcome = {
 };
 
 export type HandleEntryDeps = MergeHandler &
-  StatusDeps & {
-    openSeal: OpenSeal;
+  MasterStatusDeps & {
+    openSeal: SealOpener;
     onOutcome: (outcome: EntryOutcome) => void;
   };
 
@@ -62,7 +62,7 @@ const KEEP_SLACK_MS = 250;
 export async function handleEntry(entry: BridgeEntry, deps: HandleEntryDeps): Promise<void> {
   const startedMs = performance.now();
   const parsed = await readEntry(entry, deps.openSeal);
-  if ('status' in parsed) return await handleStatus(entry, parsed, deps);
+  if ('status' in parsed) return await handleMasterStatus(entry, parsed, deps);
   const receivedAtMs = performance.timeOrigin + startedMs;
   const attributes = {
     'colonnade.master': entry.master,
@@ -91,7 +91,7 @@ type ParsedEntry = { request?: BridgeRequest; failure?: unknown; seal: OpenedReq
 
 async function readEntry(
   entry: BridgeEntry,
-  openSeal: OpenSeal,
+  openSeal: SealOpener,
 ): Promise<ParsedEntry | { status: BridgeStatus; seal: OpenedRequest['seal'] }> {
   let opened: OpenedRequest | undefined;
   try {
@@ -102,7 +102,7 @@ async function readEntry(
     const request = parseRequest(entry, opened.json);
     const { seal } = opened;
     if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
-    return { request, seal, failure: seal && findClockError(request) };
+    return { request, seal, failure: seal && findClockSkewError(request) };
   } catch (error) {
     return { failure: error, seal: opened?.seal };
   }

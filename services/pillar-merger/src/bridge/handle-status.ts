@@ -1,12 +1,12 @@
 import { type BridgeStatus, ColonnadeError, LIMITS, startCall, toColonnadeError } from '@colonnade/contracts';
-import type { ForwardStatus } from '../forward-status.ts';
+import type { ForwardMasterStatus } from '../forward-status.ts';
 import { auditRefusal, type MergeHandler } from '../merge-handler.ts';
-import { type BridgeEntry, findClockError, getEntryTimeMs, serializeErrorReply } from './messages.ts';
+import { type BridgeEntry, findClockSkewError, getEntryTimeMs, serializeErrorReply } from './messages.ts';
 import type { StoreReply } from './replies.ts';
 import type { OpenedRequest } from './seals.ts';
 
-export type StatusDeps = Pick<MergeHandler, 'recordRefusal'> & {
-  forwardStatus: ForwardStatus;
+export type MasterStatusDeps = Pick<MergeHandler, 'recordRefusal'> & {
+  forwardStatus: ForwardMasterStatus;
   onStatusFailed(master: string, error: ColonnadeError): void;
   storeReply: StoreReply;
   /** Returns the current time on Redis's clock. */
@@ -17,10 +17,10 @@ const BUDGET_MS = 5000;
 const TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 /** Answers a master's report, which counts as neither a merge nor a failed one. Never throws. */
-export async function handleStatus(
+export async function handleMasterStatus(
   entry: BridgeEntry,
   { status, seal }: { status: BridgeStatus; seal: OpenedRequest['seal'] },
-  deps: StatusDeps,
+  deps: MasterStatusDeps,
 ): Promise<void> {
   const { master, id } = entry;
   const text = await forward(entry, status, seal !== undefined, deps).catch(async (cause) => {
@@ -37,11 +37,11 @@ export async function handleStatus(
     .catch((error) => deps.onStatusFailed(master, toColonnadeError(error)));
 }
 
-async function forward({ id }: BridgeEntry, status: BridgeStatus, isSealed: boolean, deps: StatusDeps) {
+async function forward({ id }: BridgeEntry, status: BridgeStatus, isSealed: boolean, deps: MasterStatusDeps) {
   const waitedMs = Math.max(0, deps.nowMs() - getEntryTimeMs(id));
   // A report that waited through an outage is out of date, and would pass for a wrong clock.
   if (waitedMs > TTL_MS) throw new ColonnadeError('expired', "the report's deadline has passed");
-  const clockError = isSealed ? findClockError(status) : undefined;
+  const clockError = isSealed ? findClockSkewError(status) : undefined;
   const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockError };
   return JSON.stringify({
     ...(await deps.forwardStatus(received, startCall(BUDGET_MS))),

@@ -113,7 +113,7 @@ function toEntryKey(master: string, entryId: string): string {
 }
 
 /** Tracks how long requests wait before a merger reads them. */
-export type BacklogTracker = {
+export type WaitTimeTracker = {
   recordAge(ageMs: number): void;
   /** The highest age recorded in the last few seconds. */
   oldestMs(): number;
@@ -122,7 +122,7 @@ export type BacklogTracker = {
 const WINDOW_MS = 5000;
 
 /** @param now a monotonic clock, in milliseconds */
-export function createBacklogTracker(now: () => number = () => performance.now()): BacklogTracker {
+export function createWaitTimeTracker(now: () => number = () => performance.now()): WaitTimeTracker {
   let window = { startMs: now(), oldestMs: 0 };
   let previousOldestMs = 0;
   const rollWindow = (): void => {

@@ -1,10 +1,10 @@
 // Finds out which Redis servers and Sentinels work, so that `colonnade health` notices when a failover no longer could.
 import type { ClusterMember } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
-import { createRedis, createSentinel, type RedisAddress } from './redis.ts';
+import { createRedis, createSentinel, type RedisConnectionConfig } from './redis.ts';
 import { unlessAborted, withConnection } from './short-connection.ts';
 
-type Sentinels = NonNullable<RedisAddress['sentinels']>;
+type Sentinels = NonNullable<RedisConnectionConfig['sentinels']>;
 type Server = Readonly<Record<string, string | undefined>>;
 
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
@@ -15,7 +15,7 @@ export type RedisMemberWatch = {
   list(): ClusterMember[];
 };
 
-export function createRedisMemberWatch(address: RedisAddress): RedisMemberWatch {
+export function createRedisMemberWatch(address: RedisConnectionConfig): RedisMemberWatch {
   let members: ClusterMember[] = [];
   return {
     async refresh({ signal }) {
@@ -26,7 +26,10 @@ export function createRedisMemberWatch(address: RedisAddress): RedisMemberWatch 
   };
 }
 
-async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): Promise<ClusterMember[]> {
+async function findMembers(
+  address: RedisConnectionConfig,
+  { hosts, name }: Sentinels,
+): Promise<ClusterMember[]> {
   const results = await Promise.allSettled(
     hosts.map((host) =>
       withConnection(createSentinel(address, host), (sentinel) => readView(sentinel, name)),
@@ -77,7 +80,7 @@ function toMember({ ip, port, flags = '', 'master-link-status': link = 'ok' }: S
 
 /** Compares the primary's replicas with the number that the Sentinels know. The missing ones cannot be named. */
 async function inferReplicas(
-  address: RedisAddress,
+  address: RedisConnectionConfig,
   views: readonly SentinelView[],
 ): Promise<ClusterMember[]> {
   const expectedCount = Math.min(...views.map(({ primary }) => Number(primary['num-slaves'])));

@@ -1,15 +1,15 @@
 import {
   BRIDGE_ERROR_CODES,
-  BRIDGE_FIELD,
+  BRIDGE_PAYLOAD_FIELD,
   type BridgeErrorCode,
   type BridgeRequest,
   type BridgeStatus,
   ColonnadeError,
+  decodeBridgeRequest,
   type ErrorCode,
   encodeText,
   LIMITS,
-  readBridgeRequest,
-  readBridgeStatus,
+  tryDecodeBridgeStatus,
   zBridgeReply,
 } from '@colonnade/contracts';
 import { getCurrentTraceId } from '@colonnade/service-kit/spans';
@@ -39,7 +39,7 @@ export function parseBridgeEntries(master: string, raw: unknown, deliveries: num
   return (raw as (RawEntry | null)[]).flatMap((entry): readonly BridgeEntry[] => {
     const [id, fields] = entry ?? [];
     if (id === undefined || fields === undefined || fields === null) return [];
-    const isWellFormed = fields.length === 2 && fields[0]?.toString('latin1') === BRIDGE_FIELD;
+    const isWellFormed = fields.length === 2 && fields[0]?.toString('latin1') === BRIDGE_PAYLOAD_FIELD;
     return [
       {
         master,
@@ -67,7 +67,7 @@ export function requireRequestBytes({ data }: BridgeEntry): Buffer {
 
 /** @throws ColonnadeError `bad_request`, or `forbidden` if the request names a master other than the stream's owner */
 export function parseRequest(entry: BridgeEntry, json: Buffer): BridgeRequest | BridgeStatus {
-  const request = readBridgeStatus(json) ?? readBridgeRequest(json);
+  const request = tryDecodeBridgeStatus(json) ?? decodeBridgeRequest(json);
   // Only this master can write to its stream, so the stream's name can be trusted.
   if (request.master !== entry.master)
     throw new ColonnadeError('forbidden', 'the request names another master');
@@ -78,7 +78,7 @@ export function parseRequest(entry: BridgeEntry, json: Buffer): BridgeRequest | 
  * Returns the error for an old request, which limits how long a compromised Redis can replay a sealed one. For that
  * reason it uses this host's clock rather than Redis's.
  */
-export function findClockError({
+export function findClockSkewError({
   sent_at_ms: sentAtMs,
 }: BridgeRequest | BridgeStatus): ColonnadeError | undefined {
   if (sentAtMs === undefined) return new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');

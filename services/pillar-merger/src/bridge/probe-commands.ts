@@ -44,7 +44,7 @@ const REFUSAL_PATTERN =
   /^NOPERM .*to run|^ERR (?:unknown|unsupported) |^ERR .*(?:not allowed|not supported|disabled)/iu;
 
 /** Returns undefined if the command is disabled, or forbidden to this user. */
-export async function ignoreRefusal<T>(reply: Promise<T>): Promise<T | undefined> {
+export async function undefinedIfCommandRefused<T>(reply: Promise<T>): Promise<T | undefined> {
   try {
     return await reply;
   } catch (error) {
@@ -71,7 +71,7 @@ async function probe(redis: Redis, probes: Probes): Promise<string[]> {
   const replies = await Promise.all(
     Object.entries(probes).map(([name, args]) => {
       const [command = '', ...subcommand] = name.split('|');
-      return ignoreRefusal(redis.call(command, ...subcommand, ...args)).catch((error: Error) => {
+      return undefinedIfCommandRefused(redis.call(command, ...subcommand, ...args)).catch((error: Error) => {
         if (error.name !== 'ReplyError' || isReplicaError(error)) throw error;
         return null;
       });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { BRIDGE_FIELD, bridgeRequestKey } from '@colonnade/contracts';
+import { BRIDGE_PAYLOAD_FIELD, bridgeRequestKey } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { createInFlightEntries } from './in-flight.ts';
 import { startReadLoop } from './read-loop.ts';
@@ -13,7 +13,10 @@ test('with many masters, reads stay large, one master leaves room for the others
   const floodingKeys = new Set([bridgeRequestKey('m0')]);
   const counts = new Set<number>();
   let lastId = 0;
-  const nextEntry = () => [Buffer.from(`${++lastId}-0`), [Buffer.from(BRIDGE_FIELD), Buffer.from('{}')]];
+  const nextEntry = () => [
+    Buffer.from(`${++lastId}-0`),
+    [Buffer.from(BRIDGE_PAYLOAD_FIELD), Buffer.from('{}')],
+  ];
   const callBuffer = async (...args: string[]) => {
     await nextTurn();
     const count = Number(args[args.indexOf('COUNT') + 1]);

@@ -1,5 +1,5 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
-import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
+import { BRIDGE_CONSUMER_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
 import { withTimeout } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import type { ByteBudget } from '../byte-budget.ts';
@@ -7,13 +7,13 @@ import type { InFlightEntries } from './in-flight.ts';
 import { type BridgeEntry, parseBridgeEntries } from './messages.ts';
 import { fromRedisError, isNoGroupError } from './redis.ts';
 import type { BridgeSession } from './session.ts';
-import type { RequestStreams } from './streams.ts';
+import type { RequestStreamRegistry } from './streams.ts';
 
 type ReadLoopOptions = {
   reader: Redis;
   consumer: string;
   session: BridgeSession;
-  streams: RequestStreams;
+  streams: RequestStreamRegistry;
   inFlight: InFlightEntries;
   budget: Pick<ByteBudget, 'waitForEmptyQueue'>;
   isStandingDown(): boolean;
@@ -117,7 +117,7 @@ async function readOnce(
     reader.callBuffer(
       'XREADGROUP',
       'GROUP',
-      BRIDGE_GROUP,
+      BRIDGE_CONSUMER_GROUP,
       consumer,
       'COUNT',
       String(count),

@@ -1,4 +1,4 @@
-import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
+import { BRIDGE_CONSUMER_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Redis } from 'ioredis';
 import { removeIdleConsumer } from './functions.ts';
@@ -7,13 +7,13 @@ import type { InFlightEntries } from './in-flight.ts';
 import { type BridgeEntry, parseBridgeEntries } from './messages.ts';
 import { fromRedisError, isNoGroupError, isUnknownFunctionError, xclaimBuffers } from './redis.ts';
 import type { BridgeSession } from './session.ts';
-import type { RequestStreams } from './streams.ts';
+import type { RequestStreamRegistry } from './streams.ts';
 
 export type RecoveryOptions = {
   commands: Redis;
   consumer: string;
   session: BridgeSession;
-  streams: RequestStreams;
+  streams: RequestStreamRegistry;
   inFlight: InFlightEntries;
   /** An entry is taken over after being idle for this long. Should be at most a third of the usual ttl. */
   claimIdleMs: number;
@@ -51,7 +51,7 @@ export async function claimAbandoned(options: RecoveryOptions): Promise<NextRoun
   const { commands, session, streams, claimIdleMs } = options;
   if (options.isDraining()) return;
   const claimIfPending = async (master: string): Promise<boolean> => {
-    const [pendingCount] = await commands.xpending(bridgeRequestKey(master), BRIDGE_GROUP);
+    const [pendingCount] = await commands.xpending(bridgeRequestKey(master), BRIDGE_CONSUMER_GROUP);
     if (pendingCount === 0) return false;
     await claimIdleEntries(master, options);
     return true;
@@ -69,7 +69,15 @@ export async function claimAbandoned(options: RecoveryOptions): Promise<NextRoun
 export async function renewClaims({ commands, consumer, session, inFlight }: RecoveryOptions): Promise<void> {
   await Promise.all(
     [...inFlight.groupIdsByMaster()].map(([master, ids]) =>
-      commands.call('XCLAIM', bridgeRequestKey(master), BRIDGE_GROUP, consumer, '0', ...ids, 'JUSTID'),
+      commands.call(
+        'XCLAIM',
+        bridgeRequestKey(master),
+        BRIDGE_CONSUMER_GROUP,
+        consumer,
+        '0',
+        ...ids,
+        'JUSTID',
+      ),
     ),
   ).catch(createLostGroupHandler(session));
 }
@@ -86,7 +94,16 @@ async function claimIdleEntries(master: string, options: RecoveryOptions): Promi
   const capacity = inFlight.countClaimSlots();
   if (capacity === 0) return;
   const key = bridgeRequestKey(master);
-  const reply = await commands.call('XPENDING', key, BRIDGE_GROUP, 'IDLE', claimIdleMs, '-', '+', capacity);
+  const reply = await commands.call(
+    'XPENDING',
+    key,
+    BRIDGE_CONSUMER_GROUP,
+    'IDLE',
+    claimIdleMs,
+    '-',
+    '+',
+    capacity,
+  );
   const idleEntries = toPendingEntries(reply).filter(({ id }) => !inFlight.has(master, id));
   const canClaim = createOwnerCheck(master, options);
   const claim = async (pending: PendingEntry): Promise<void> => {
@@ -99,7 +116,15 @@ async function claimIdleEntries(master: string, options: RecoveryOptions): Promi
     const isOwn = owner === consumer;
     const retryCount = isOwn ? ['RETRYCOUNT', deliveries] : [];
     // XCLAIM checks the idle time again, so only one of several competing mergers gets the entry.
-    const raw = await xclaimBuffers(commands, key, BRIDGE_GROUP, consumer, claimIdleMs, id, ...retryCount);
+    const raw = await xclaimBuffers(
+      commands,
+      key,
+      BRIDGE_CONSUMER_GROUP,
+      consumer,
+      claimIdleMs,
+      id,
+      ...retryCount,
+    );
     for (const entry of parseBridgeEntries(master, raw, isOwn ? deliveries : deliveries + 1)) {
       options.onClaimed(entry);
       inFlight.add(entry);
@@ -152,7 +177,11 @@ export async function removeDeadConsumers(
 }
 
 async function readIdleTimes(commands: Redis, master: string): Promise<ReadonlyMap<string, number>> {
-  const rows = (await commands.xinfo('CONSUMERS', bridgeRequestKey(master), BRIDGE_GROUP)) as unknown[][];
+  const rows = (await commands.xinfo(
+    'CONSUMERS',
+    bridgeRequestKey(master),
+    BRIDGE_CONSUMER_GROUP,
+  )) as unknown[][];
   return new Map(
     rows.map((fields) => [
       String(fields[fields.indexOf('name') + 1]),

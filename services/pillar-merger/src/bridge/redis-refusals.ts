@@ -1,12 +1,12 @@
 // Finds the masters that Redis refuses. Their requests never reach a merger, so Redis's ACL log is the only evidence.
-import { bridgeRefreshKey, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import { bridgeRefreshKey, type MasterRedisAuthRefusal, masterRedisUser } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
-import { createRedis, type RedisAddress } from './redis.ts';
+import { createRedis, type RedisConnectionConfig } from './redis.ts';
 import { unlessAborted, withConnection } from './short-connection.ts';
 
-export type RedisRefusalWatch = {
+export type RefusedMasterWatch = {
   poll(round: { signal: AbortSignal }): Promise<void>;
-  list(): RedisRefusal[];
+  list(): MasterRedisAuthRefusal[];
 };
 
 type LogEntry = Readonly<Record<string, unknown>>;
@@ -24,11 +24,11 @@ const REQUIRED_COMMANDS: ReadonlySet<unknown> = new Set([
   'lpop',
 ]);
 
-export function createRedisRefusalWatch(
-  address: RedisAddress,
+export function createRefusedMasterWatch(
+  address: RedisConnectionConfig,
   listMasters: () => readonly string[],
-): RedisRefusalWatch {
-  let refusals: RedisRefusal[] = [];
+): RefusedMasterWatch {
+  let refusals: MasterRedisAuthRefusal[] = [];
   return {
     async poll({ signal }) {
       const pendingRead = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
@@ -46,7 +46,7 @@ export function createRedisRefusalWatch(
 }
 
 /** No text from the log is passed on, because a client may have sent a password in place of its username. */
-async function readRefusals(redis: Redis, masters: readonly string[]): Promise<RedisRefusal[]> {
+async function readRefusals(redis: Redis, masters: readonly string[]): Promise<MasterRedisAuthRefusal[]> {
   // A master can fill the log with huge key names, in which case Redis should drop this connection.
   await redis.call('CLIENT', 'NO-EVICT', 'OFF');
   const requestedAtMs = Date.now();

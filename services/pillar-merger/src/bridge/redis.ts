@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
+import { type BackoffOptions, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { Redis, type RedisOptions } from 'ioredis';
 
-export type RedisAddress = {
+export type RedisConnectionConfig = {
   /** The Sentinels to ask for Redis's address. If set, the host and port in `url` are ignored. */
   sentinels?:
     | {
@@ -34,7 +34,7 @@ const COMMAND_TIMEOUT_MS = 2000;
 /** This is short because the client keeps trying the lost host's Sentinel and Redis during a failover. */
 const SEARCH_TIMEOUT_MS = 1000;
 const REPLICA_PAUSE_MS = 500;
-const RECONNECT: Backoff = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
+const RECONNECT: BackoffOptions = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
 
 /** A connection emits this just before it leaves a server that turned out to be a replica. */
 export const ON_REPLICA_EVENT = 'replica';
@@ -44,7 +44,7 @@ export const ON_REPLICA_EVENT = 'replica';
  * queued reply would arrive too late.
  */
 export function createRedis(
-  address: RedisAddress,
+  address: RedisConnectionConfig,
   purpose: 'reader' | 'commands' | 'subscriber',
   name: string,
 ): Redis {
@@ -89,7 +89,10 @@ export function createRedis(
 }
 
 /** Creates an unopened connection to one Sentinel, which does not reconnect. */
-export function createSentinel(address: RedisAddress, endpoint: { host: string; port: number }): Redis {
+export function createSentinel(
+  address: RedisConnectionConfig,
+  endpoint: { host: string; port: number },
+): Redis {
   const {
     sentinelUsername: username,
     sentinelPassword: password,
@@ -110,7 +113,7 @@ export function createSentinel(address: RedisAddress, endpoint: { host: string; 
   });
 }
 
-function toConnectionOptions(address: RedisAddress): RedisOptions {
+function toConnectionOptions(address: RedisConnectionConfig): RedisOptions {
   const { url, sentinels, serverName } = address;
   const { hostname: host, port, protocol } = new URL(url);
   const isTls = protocol === 'rediss:';
@@ -135,7 +138,7 @@ function toConnectionOptions(address: RedisAddress): RedisOptions {
 }
 
 /** An IP address cannot be sent as a server name, but the certificate is still checked against it. */
-function buildTlsOptions({ caFile, certFile, keyFile }: RedisAddress, host = ''): ConnectionOptions {
+function buildTlsOptions({ caFile, certFile, keyFile }: RedisConnectionConfig, host = ''): ConnectionOptions {
   const options: ConnectionOptions = host !== '' && isIP(host) === 0 ? { servername: host } : {};
   const defineGetter = (name: keyof ConnectionOptions, get: () => Buffer) =>
     Object.defineProperty(options, name, { get, enumerable: true });

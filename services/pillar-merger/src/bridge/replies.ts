@@ -1,4 +1,4 @@
-import { BRIDGE_GROUP, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
+import { BRIDGE_CONSUMER_GROUP, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
 import { Command, type Redis } from 'ioredis';
 
 export type StoredReply = {
@@ -27,7 +27,7 @@ type QueuedReply = { reply: StoredReply; stored: PromiseWithResolvers<boolean> }
 const MAX_GROUP_CHARS = 256 * 1024;
 
 /** Creates a function that stores replies, sending those that are ready at the same time in a single call. */
-export function createReplyStore(redis: Redis): StoreReply {
+export function createBatchingReplyWriter(redis: Redis): StoreReply {
   let group: QueuedReply[] = [];
   let chars = 0;
   const flush = (): void => {
@@ -48,7 +48,7 @@ export function createReplyStore(redis: Redis): StoreReply {
 /** Settles every reply's promise. Never throws. */
 async function storeGroup(redis: Redis, group: readonly QueuedReply[]): Promise<void> {
   const keys: string[] = [];
-  const args: (string | number | Buffer)[] = [BRIDGE_GROUP];
+  const args: (string | number | Buffer)[] = [BRIDGE_CONSUMER_GROUP];
   for (const { reply } of group) {
     keys.push(bridgeRequestKey(reply.master), bridgeReplyKey(reply.master, reply.entryId));
     args.push(reply.entryId, reply.ttlMs, reply.keepMs, reply.text);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BRIDGE_EVENT, createBridgeKey, derivePublicBridgeKey, LIMITS } from '@colonnade/contracts';
+import { createBridgeKey, derivePublicBridgeKey, GET_PILLAR_EVENT, LIMITS } from '@colonnade/contracts';
 import {
   BRIDGE_SUITE,
   openReply,
@@ -26,7 +26,7 @@ const seal = await setUpSender(key.publicKey, 'm1');
 function buildRequestJson(overrides: object = {}): string {
   return JSON.stringify({
     v: 1,
-    event: BRIDGE_EVENT,
+    event: GET_PILLAR_EVENT,
     master: 'm1',
     minion_id: 'web',
     pillarenv: 'base',

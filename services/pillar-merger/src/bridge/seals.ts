@@ -20,7 +20,7 @@ export type OpenedRequest = { json: Buffer; seal?: (reply: string) => Buffer };
  * @param master the owner of the stream that the request came from
  * @throws ColonnadeError `bad_request`, or `forbidden` for a plain request when sealing is required
  */
-export type OpenSeal = (master: string, request: Buffer) => Promise<OpenedRequest>;
+export type SealOpener = (master: string, request: Buffer) => Promise<OpenedRequest>;
 
 type SealOptions = {
   /** The current key comes first. */
@@ -44,7 +44,7 @@ export function readBridgeKeys(files: readonly string[]): BridgeKeyPair[] {
   });
 }
 
-export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOptions): OpenSeal {
+export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOptions): SealOpener {
   const pairs = new Map(keys.map((pair) => [bridgeKeyId(pair.publicKey), pair]));
   const [currentId] = pairs.keys();
   const contexts = new LRUCache<string, SealContext>({ max: MAX_CONTEXTS });

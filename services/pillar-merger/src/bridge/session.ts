@@ -5,7 +5,7 @@ import { createConnectionStatus } from '../connection-status.ts';
 import { checkRedis } from './check-redis.ts';
 import { loadFunctions } from './functions.ts';
 import { fromRedisError, isReplicaError, ON_REPLICA_EVENT } from './redis.ts';
-import type { RequestStreams } from './streams.ts';
+import type { RequestStreamRegistry } from './streams.ts';
 
 /** Tracks whether the bridge can use the Redis that it is connected to. */
 export type BridgeSession = Disposable & {
@@ -38,7 +38,7 @@ export type SessionTelemetry = {
 
 type SessionOptions = {
   commands: Redis;
-  streams: RequestStreams;
+  streams: RequestStreamRegistry;
   consumer: string;
   requireSealed: boolean;
   listMasters: () => Promise<readonly string[]>;

@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import type { MergeRefusal } from '../audit-records.ts';
 import { repairStream, type StreamViolation } from './functions.ts';
 
-export type RequestStreams = {
+export type RequestStreamRegistry = {
   readonly masters: readonly string[];
   /**
    * Sets the list to the estate's masters plus those that Redis remembers, so that a deleted master gets
@@ -20,10 +20,10 @@ export type RequestStreams = {
 const DELETED_RETENTION_MS = 10 * 60_000;
 
 /** @param onViolation called only on the merger that repaired the stream */
-export function createRequestStreams(
+export function createRequestStreamRegistry(
   onViolation: (violation: StreamViolation) => void,
   deletedRetentionMs: number = DELETED_RETENTION_MS,
-): RequestStreams {
+): RequestStreamRegistry {
   let knownMasters: readonly string[] = [];
   /** The time at which each master's deletion was noticed. */
   const deletedSinceMs = new Map<string, number>();

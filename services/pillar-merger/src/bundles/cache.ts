@@ -1,28 +1,28 @@
-import type { BundleLabel, CallContext, kmsBundle } from '@colonnade/contracts';
+import type { CallContext, kmsBundleSecrets, SecretBundleLabel } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { LRUCache } from 'lru-cache';
 import type { z } from 'zod';
 import { type SecretRequester, splitBatches, toKmsItem } from '../decrypt-secrets.ts';
 
 /** Secrets from one scope that crypto-kms has encrypted together. */
-export type Bundle = { label: BundleLabel; sealed: Buffer };
+export type SecretBundle = { label: SecretBundleLabel; sealed: Buffer };
 
 /** The secrets in a merge that share a scope and key version. `name` is their cache key. */
 export type SecretGroup = { name: string; records: readonly PillarRecord[] };
 
-export type BundleCache = {
+export type SecretBundleCache = {
   /**
    * Returns a group's bundles. There is only one unless the group is too large for a message.
    * @throws ColonnadeError from crypto-kms or the bus
    */
-  get(group: SecretGroup, requester: SecretRequester, call: CallContext): Promise<readonly Bundle[]>;
+  get(group: SecretGroup, requester: SecretRequester, call: CallContext): Promise<readonly SecretBundle[]>;
   evict(group: SecretGroup): void;
 };
 
 type RequestBundle = (
-  request: z.output<typeof kmsBundle.request>,
+  request: z.output<typeof kmsBundleSecrets.request>,
   call: CallContext,
-) => Promise<z.output<typeof kmsBundle.response>>;
+) => Promise<z.output<typeof kmsBundleSecrets.response>>;
 
 /** The overhead of a cache entry, in addition to its name and ciphertext. */
 const ENTRY_OVERHEAD_BYTES = 1024;
@@ -55,8 +55,8 @@ export function groupSecrets(secrets: readonly PillarRecord[]): SecretGroup[] {
 }
 
 /** Caches the most recently used bundles. Merges that need the same missing bundle share one request. */
-export function createBundleCache(requestBundle: RequestBundle, maxBytes: number): BundleCache {
-  const cache = new LRUCache<string, Promise<readonly Bundle[]>>({
+export function createSecretBundleCache(requestBundle: RequestBundle, maxBytes: number): SecretBundleCache {
+  const cache = new LRUCache<string, Promise<readonly SecretBundle[]>>({
     maxSize: Math.max(1, Math.floor(maxBytes)),
   });
   const fetchBundles = async (

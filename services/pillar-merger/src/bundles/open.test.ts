@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { createCipheriv, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { ColonnadeError, kmsBundle, type kmsRelease, rootTarget, startCall } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  kmsBundleSecrets,
+  type kmsReleaseBundleKeys,
+  rootTarget,
+  startCall,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { createBundleOpener } from './open.ts';
+import { createBundledSecretDecryptor } from './open.ts';
 
 const secret = {
   ...rootTarget,
@@ -20,8 +26,8 @@ function setUp() {
     requests: [] as string[],
     before: async (): Promise<unknown> => undefined,
   };
-  const request = async (endpoint: unknown, { merges }: z.output<typeof kmsRelease.request>) => {
-    if (endpoint === kmsBundle) {
+  const request = async (endpoint: unknown, { merges }: z.output<typeof kmsReleaseBundleKeys.request>) => {
+    if (endpoint === kmsBundleSecrets) {
       kms.requests.push('bundle');
       const nonce = randomBytes(12);
       const cipher = createCipheriv('aes-256-gcm', kms.key, nonce);
@@ -38,7 +44,7 @@ function setUp() {
     await kms.before();
     return { merges: merges.map(() => ({ ok: true })), keys: [kms.key.toString('base64')] };
   };
-  const opener = createBundleOpener({ request } as never, 1e6);
+  const opener = createBundledSecretDecryptor({ request } as never, 1e6);
   const open = async (master = 'm1') =>
     (
       await opener(

@@ -1,8 +1,8 @@
 import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
-  kmsBundle,
-  kmsRelease,
+  kmsBundleSecrets,
+  kmsReleaseBundleKeys,
   remainingMs,
   restoreKeyOrder,
   toColonnadeError,
@@ -10,17 +10,17 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { toKmsError } from '../decrypt-secrets.ts';
-import { createBundleCache, groupSecrets, type SecretGroup } from './cache.ts';
-import { createReleaseBatcher, type MergeFacts } from './release-batcher.ts';
+import { createSecretBundleCache, groupSecrets, type SecretGroup } from './cache.ts';
+import { createKeyReleaseBatcher, type MergeAuditContext } from './release-batcher.ts';
 
 /**
  * Decrypts a merge's secrets from their bundles. On success, crypto-kms has audited the merge.
  * @returns undefined on failure, in which case the caller falls back to sending the secrets themselves
  * @throws ColonnadeError `kms_unavailable` if there is no time left for the fallback
  */
-export type OpenFromBundles = (
+export type BundledSecretDecryptor = (
   secrets: readonly PillarRecord[],
-  merge: MergeFacts,
+  merge: MergeAuditContext,
   call: CallContext,
 ) => Promise<ReadonlyMap<PillarRecord, Value> | undefined>;
 
@@ -30,9 +30,17 @@ const PAUSE_MS = 5000;
 const MIN_REMAINING_MS = 5;
 
 /** @param maxBytes the size of the cache of encrypted bundles */
-export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number): OpenFromBundles {
-  const cache = createBundleCache((request, call) => bus.request(kmsBundle, request, call), maxBytes);
-  const openBundles = createReleaseBatcher((request, call) => bus.request(kmsRelease, request, call));
+export function createBundledSecretDecryptor(
+  bus: Pick<Bus, 'request'>,
+  maxBytes: number,
+): BundledSecretDecryptor {
+  const cache = createSecretBundleCache(
+    (request, call) => bus.request(kmsBundleSecrets, request, call),
+    maxBytes,
+  );
+  const openBundles = createKeyReleaseBatcher((request, call) =>
+    bus.request(kmsReleaseBundleKeys, request, call),
+  );
   let pausedUntilMs = 0;
   return async (secrets, merge, call) => {
     if (performance.now() < pausedUntilMs) return undefined;

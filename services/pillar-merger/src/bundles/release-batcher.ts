@@ -3,7 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   type ErrorCode,
-  type kmsRelease,
+  type kmsReleaseBundleKeys,
   LIMITS,
   parseMessage,
 } from '@colonnade/contracts';
@@ -11,30 +11,30 @@ import { getCurrentTrace } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { SecretRequester } from '../decrypt-secrets.ts';
-import type { Bundle } from './cache.ts';
+import type { SecretBundle } from './cache.ts';
 
 /** The facts about a merge that crypto-kms checks and audits. */
-export type MergeFacts = SecretRequester & { pillarenv: string; clock: number };
+export type MergeAuditContext = SecretRequester & { pillarenv: string; clock: number };
 
 /**
  * Has crypto-kms audit a merge, and decrypts its bundles.
  * @returns the values of all bundles, in order
  * @throws ColonnadeError from crypto-kms or the bus, or `decrypt_failed` if a key doesn't match
  */
-export type OpenBundles = (
-  merge: MergeFacts,
-  bundles: readonly Bundle[],
+export type AuditAndDecryptBundles = (
+  merge: MergeAuditContext,
+  bundles: readonly SecretBundle[],
   call: CallContext,
 ) => Promise<Value[]>;
 
-type ReleaseRequest = z.output<typeof kmsRelease.request>;
+type ReleaseRequest = z.output<typeof kmsReleaseBundleKeys.request>;
 type ReleaseKeys = (
   request: ReleaseRequest,
   call: CallContext,
-) => Promise<z.output<typeof kmsRelease.response>>;
+) => Promise<z.output<typeof kmsReleaseBundleKeys.response>>;
 type BatchMember = {
-  merge: MergeFacts;
-  bundles: readonly Bundle[];
+  merge: MergeAuditContext;
+  bundles: readonly SecretBundle[];
   call: CallContext;
   traceparent: string | undefined;
   opened: PromiseWithResolvers<Value[]>;
@@ -49,7 +49,7 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 /** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their batch. */
-export function createReleaseBatcher(release: ReleaseKeys): OpenBundles {
+export function createKeyReleaseBatcher(release: ReleaseKeys): AuditAndDecryptBundles {
   let members: BatchMember[] = [];
   let bundleCount = 0;
   let inFlight: Promise<void> | undefined;
@@ -99,7 +99,10 @@ async function sendBatch(members: readonly BatchMember[], release: ReleaseKeys):
   }
 }
 
-function buildReleaseRequest(members: readonly BatchMember[], bundles: readonly Bundle[]): ReleaseRequest {
+function buildReleaseRequest(
+  members: readonly BatchMember[],
+  bundles: readonly SecretBundle[],
+): ReleaseRequest {
   const askers: ReleaseRequest['askers'] = [];
   const merges = members.map(
     ({ merge: { token, master, minionId, pillarenv, clock }, bundles: memberBundles, traceparent }) => {
@@ -119,7 +122,7 @@ function buildReleaseRequest(members: readonly BatchMember[], bundles: readonly 
 }
 
 /** Returns undefined if the key is missing or wrong. */
-function openBundle({ sealed }: Bundle, keyB64: string | null | undefined): Value[] | undefined {
+function openBundle({ sealed }: SecretBundle, keyB64: string | null | undefined): Value[] | undefined {
   if (typeof keyB64 !== 'string') return undefined;
   const key = Buffer.from(keyB64, 'base64');
   let plaintext: Buffer | undefined;

@@ -4,12 +4,12 @@ import type { Redis } from 'ioredis';
 import { fromRedisError } from '../bridge/redis.ts';
 
 /** `held` means that another merger is handling the request. */
-export type ClaimState = 'mine' | 'held' | 'answered';
+export type RequestClaimState = 'mine' | 'held' | 'answered';
 
 /** `claim` and `publish` throw ColonnadeError `redis_unavailable`. */
-export type RequestClaims = {
+export type RequestClaimStore = {
   /** Claims a request that nobody holds, or renews this merger's claim. */
-  claim(replyTo: string): Promise<ClaimState>;
+  claim(replyTo: string): Promise<RequestClaimState>;
   /** Publishes a reply unless a merger already has. `unheard` means that the master has stopped waiting. */
   publish(replyTo: string, text: string): Promise<'heard' | 'unheard' | 'answered'>;
 };
@@ -31,7 +31,7 @@ redis.call('SET', KEYS[1], 'answered', 'PX', ${ANSWERED_TTL_MS})
 return redis.call('PUBLISH', ARGV[1], ARGV[2]) > 0 and 'heard' or 'unheard'`;
 
 /** @param leaseMs how long a claim lasts unless it is renewed */
-export function createRequestClaims(redis: Redis, merger: string, leaseMs: number): RequestClaims {
+export function createRequestClaimStore(redis: Redis, merger: string, leaseMs: number): RequestClaimStore {
   const runScript = async <T>(script: string, replyTo: string, ...args: (string | number)[]) => {
     try {
       return (await redis.eval(script, 1, `colonnade:salt-box:${replyTo}`, ...args)) as T;

@@ -3,7 +3,7 @@ import { beforeEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
-import type { ClaimState } from './claims.ts';
+import type { RequestClaimState } from './claims.ts';
 import { handleMessage, type MessageDeps, type SaltBoxRequest } from './handle-message.ts';
 import { createSemaphore } from './semaphore.ts';
 
@@ -24,7 +24,7 @@ const buildRequest = (minionId: string): SaltBoxRequest => ({
   startedMs: performance.now(),
 });
 
-function createDeps(overrides: Partial<MessageDeps> = {}, claims: ClaimState[] = []): MessageDeps {
+function createDeps(overrides: Partial<MessageDeps> = {}, claims: RequestClaimState[] = []): MessageDeps {
   return {
     budget: createByteBudget(1),
     async merge({ minionId }) {

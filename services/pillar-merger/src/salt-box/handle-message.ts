@@ -10,7 +10,7 @@ import {
   type MergeHandler,
   TIMEOUT_MARGIN_MS,
 } from '../merge-handler.ts';
-import type { RequestClaims } from './claims.ts';
+import type { RequestClaimStore } from './claims.ts';
 import { formatErrorReply, formatSuccessReply, type SaltBoxMessage } from './messages.ts';
 import type { Semaphore } from './semaphore.ts';
 
@@ -27,7 +27,7 @@ export type SaltBoxOutcome = {
 };
 
 export type MessageDeps = MergeHandler & {
-  claims: RequestClaims;
+  claims: RequestClaimStore;
   slots: Semaphore;
   /** The reply channels of the requests that this merger is handling. A job renews their claims. */
   claimed: Set<string>;

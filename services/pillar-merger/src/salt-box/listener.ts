@@ -1,8 +1,8 @@
 import { LIMITS, toColonnadeError } from '@colonnade/contracts';
-import { createRedis, type RedisAddress } from '../bridge/redis.ts';
+import { createRedis, type RedisConnectionConfig } from '../bridge/redis.ts';
 import type { MergeHandler } from '../merge-handler.ts';
 import { createMergerName } from '../merger-name.ts';
-import { createRequestClaims } from './claims.ts';
+import { createRequestClaimStore } from './claims.ts';
 import {
   handleMessage,
   type MessageDeps,
@@ -18,7 +18,7 @@ import { readMasterToken } from './tokens.ts';
 export type DropReason = 'unreadable' | 'no_token' | 'overloaded';
 
 type ListenerOptions = MergeHandler & {
-  redis: RedisAddress;
+  redis: RedisConnectionConfig;
   tokensDir: string;
   concurrency: number;
   claimIdleMs: number;
@@ -54,7 +54,7 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
   const commands = createRedis(redis, 'commands', name);
   const subscriber = createRedis(redis, 'subscriber', name);
   const leaseMs = Math.min(options.claimIdleMs, MAX_LEASE_MS);
-  const claims = createRequestClaims(commands, name, leaseMs);
+  const claims = createRequestClaimStore(commands, name, leaseMs);
   const subscription = openSubscription({ commands, subscriber, claims, telemetry, wake });
   const deps: MessageDeps = {
     budget: options.budget,

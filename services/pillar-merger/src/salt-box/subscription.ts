@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { BRIDGE_EVENT, type ServiceVitals } from '@colonnade/contracts';
+import { GET_PILLAR_EVENT, type ServiceVitals } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { fromRedisError, ON_REPLICA_EVENT } from '../bridge/redis.ts';
 import { createConnectionStatus } from '../connection-status.ts';
-import type { RequestClaims } from './claims.ts';
+import type { RequestClaimStore } from './claims.ts';
 
 /** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */
 export type SaltBoxSubscription = Disposable & {
@@ -26,7 +26,7 @@ export type SubscriptionTelemetry = {
 type SubscriptionOptions = {
   commands: Redis;
   subscriber: Redis;
-  claims: RequestClaims;
+  claims: RequestClaimStore;
   telemetry: SubscriptionTelemetry;
   /** Wakes the job that calls `heartbeat`. */
   wake(): void;
@@ -45,7 +45,7 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
   // A Redis user that was set up before 0.4.0 may not count, which must not keep the merger from answering.
   const countSubscribers = async (): Promise<void> => {
     try {
-      subscribers = Number((await commands.pubsub('NUMSUB', BRIDGE_EVENT))[1]);
+      subscribers = Number((await commands.pubsub('NUMSUB', GET_PILLAR_EVENT))[1]);
       countStatus.succeed();
     } catch (error) {
       subscribers = undefined;
@@ -80,7 +80,7 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
           return subscriber.disconnect(isOpen);
         }
         // Subscribing again changes nothing, and so serves as a ping.
-        await Promise.all([tryWriting(), subscriber.subscribe(BRIDGE_EVENT)]);
+        await Promise.all([tryWriting(), subscriber.subscribe(GET_PILLAR_EVENT)]);
         status.succeed();
         await countSubscribers();
       } catch (error) {

@@ -10,7 +10,7 @@ const LIST_TIMEOUT_MS = 2000;
  * Reads every IngressTLS from the API server, because a watch can fall behind for minutes without any error.
  * @returns the cached ones if that fails, with the reason in `outdated`
  */
-export async function readCurrentIngresses(
+export async function readCurrentIngressTlsList(
   client: KubeClient,
   cache: Pick<Reflector<IngressTls>, 'entries'>,
 ): Promise<{ ingresses: readonly IngressTls[]; outdated?: string }> {

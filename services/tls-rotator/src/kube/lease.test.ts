@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from './client.ts';
-import { createLeadership } from './lease.ts';
+import { createLeaderElector } from './lease.ts';
 
 /** A fake API server with one Lease, whose responses can be delayed. */
 function createSlowServer() {
@@ -44,7 +44,7 @@ test('reports leadership as lost and regained if it lapsed during a slow respons
   const transitions: string[] = [];
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
-  const leadership = createLeadership(server.client, {
+  const leadership = createLeaderElector(server.client, {
     namespace: 'n',
     name: 'l',
     identity: 'me',

@@ -1,7 +1,7 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import { type KubeClient, MERGE_PATCH, type ObjectMeta, undefinedIfNotFound } from './client.ts';
 
-export type Leadership = {
+export type LeaderElector = {
   /**
    * Acquires or renews the Lease if possible, and reports any change in leadership.
    * @throws any error from the API server
@@ -45,7 +45,7 @@ type Lease = {
  * Elects a leader with a coordination.k8s.io Lease. As in client-go, clocks on different machines are never compared.
  * Another holder is considered gone once we have seen its Lease stay unchanged for the full duration.
  */
-export function createLeadership(client: KubeClient, options: LeaseOptions): Leadership {
+export function createLeaderElector(client: KubeClient, options: LeaseOptions): LeaderElector {
   const base = `/apis/coordination.k8s.io/v1/namespaces/${encodeURIComponent(options.namespace)}/leases`;
   const path = `${base}/${encodeURIComponent(options.name)}`;
   let lastObserved = { version: '', atMs: 0 };

@@ -5,7 +5,7 @@ import { sha256Hex } from '../rules/certificates.ts';
 import type { RotationRefusal } from '../spec.ts';
 import { joinHostPort, type SshConnection } from '../ssh/connection.ts';
 
-export type ReadyProbe = {
+export type ApiServerProbeTarget = {
   /** The address that the API server listens on, as seen from its node. */
   host: string;
   port: number;
@@ -38,7 +38,7 @@ export type ApiServerState = {
  * Checks whether the node's own API server is ready. The request goes through the SSH connection, bypassing any load
  * balancer. The token is sent only to a server whose certificate was issued by the cluster's CA.
  */
-export function inspectApiServer(ssh: SshConnection, probe: ReadyProbe): Promise<ApiServerState> {
+export function inspectApiServer(ssh: SshConnection, probe: ApiServerProbeTarget): Promise<ApiServerState> {
   const address = joinHostPort(probe.host, probe.port);
   const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
     ready: statusCode === 200,
@@ -59,7 +59,7 @@ type TlsError = Error & { code?: string; cert?: { subjectaltname?: string } };
 function findProbeObstacle(
   { code = '', cert, message }: TlsError,
   ssh: SshConnection,
-  { host, port, serverName }: ReadyProbe,
+  { host, port, serverName }: ApiServerProbeTarget,
 ): RotationRefusal | undefined {
   if (ssh.refusesForwarding())
     return {
@@ -83,7 +83,10 @@ function findProbeObstacle(
  * 1.34). The request goes through the SSH connection.
  * @returns undefined if the server does not respond, denies access or reports no hash
  */
-export function fetchLoadedConfigHash(ssh: SshConnection, probe: ReadyProbe): Promise<string | undefined> {
+export function fetchLoadedAuthConfigHash(
+  ssh: SshConnection,
+  probe: ApiServerProbeTarget,
+): Promise<string | undefined> {
   return queryApiServer(ssh, probe, {
     path: '/metrics',
     timeoutMs: METRICS_TIMEOUT_MS,
@@ -115,7 +118,7 @@ type ApiServerRequest<T> = {
 /** @throws Error if the connection fails, or if the response times out or is cut off */
 async function queryApiServer<T>(
   ssh: SshConnection,
-  { host, port, ca, serverName, authorization }: ReadyProbe,
+  { host, port, ca, serverName, authorization }: ApiServerProbeTarget,
   { path, timeoutMs, read }: ApiServerRequest<T>,
 ): Promise<T> {
   let socket: TLSSocket | undefined;

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, mock, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import type { OidcSpec } from '../spec.ts';
-import { computeRestoreTimeoutMs, type DriveNodeJob, driveNode } from './drive-node.ts';
+import { computeManifestRestoreTimeoutMs, type DriveNodeJob, driveNode } from './drive-node.ts';
 import type { NodeSession } from './session.ts';
 
 const JOURNAL: NodeJournal = {
@@ -137,8 +137,8 @@ describe('work on a node', () => {
     });
     const result = await driveNode(parked.job);
     assert.deepEqual(result, { end: 'waiting', message: 'the node does not answer' });
-    assert.ok(inspections * 1000 >= computeRestoreTimeoutMs(OIDC) - 1000, `${inspections} looks`);
-    assert.ok(inspections * 1000 < computeRestoreTimeoutMs(OIDC) + 10_000, `${inspections} looks`);
+    assert.ok(inspections * 1000 >= computeManifestRestoreTimeoutMs(OIDC) - 1000, `${inspections} looks`);
+    assert.ok(inspections * 1000 < computeManifestRestoreTimeoutMs(OIDC) + 10_000, `${inspections} looks`);
   });
 
   test('reports a rollback that the next leader has finished, but starts nothing new', async () => {
@@ -165,7 +165,7 @@ describe('work on a node', () => {
 
   test("reports the node's own error when the manifest cannot be restored", async () => {
     const parked = createJob(() =>
-      buildFacts({ manifest: { where: 'parked', ageMs: computeRestoreTimeoutMs(OIDC) } }),
+      buildFacts({ manifest: { where: 'parked', ageMs: computeManifestRestoreTimeoutMs(OIDC) } }),
     );
     parked.job.session.run = async () => {
       throw new ColonnadeError('unprocessable', 'unpark: exit code 1: mv: Read-only file system');

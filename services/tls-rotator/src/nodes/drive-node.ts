@@ -3,14 +3,14 @@ import { pause } from '@colonnade/service-kit';
 import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import { setManifestAnnotation } from '../rules/annotate.ts';
 import { sha256Hex } from '../rules/certificates.ts';
-import { type ApiServerStarts, addStarts, isCrashLoop, NO_STARTS } from '../rules/crash-loop.ts';
+import { type ApiServerStarts, addApiServerStarts, isCrashLoop, NO_STARTS } from '../rules/crash-loop.ts';
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import { appendNodeState, describeRollingBack } from '../rules/node-messages.ts';
 import {
+  type ApiServerConditions,
   chooseNextAction,
   hasUnfinishedWork,
   type NodeAction,
-  type NodeContext,
   type NodePlan,
 } from '../rules/node-state-machine.ts';
 import type { OidcSpec } from '../spec.ts';
@@ -39,7 +39,7 @@ export type DriveNodeJob = {
   onStepFailed: (step: string, error: ColonnadeError) => Promise<void>;
 };
 
-type Gates = Pick<NodeContext, 'gate' | 'gateReload'>;
+type Gates = Pick<ApiServerConditions, 'gate' | 'gateReload'>;
 
 export type DriveNodeResult =
   | { end: 'done' }
@@ -93,9 +93,9 @@ async function refreshNodeState(job: DriveNodeJob, state: NodeState): Promise<No
   const facts = await job.session.readFacts(job.access);
   const { where, ageMs } = facts.manifest;
   state.facts = facts;
-  state.starts = addStarts(state.starts, facts);
+  state.starts = addApiServerStarts(state.starts, facts);
   state.parkedUntilMs =
-    where === 'parked' ? performance.now() + computeRestoreTimeoutMs(job.oidc) - ageMs : 0;
+    where === 'parked' ? performance.now() + computeManifestRestoreTimeoutMs(job.oidc) - ageMs : 0;
   return facts;
 }
 
@@ -121,7 +121,8 @@ async function runStep(
     await pause(job.pollMs, job.stop);
     return undefined;
   }
-  if (action.do === 'park') state.parkedUntilMs = performance.now() + computeRestoreTimeoutMs(job.oidc);
+  if (action.do === 'park')
+    state.parkedUntilMs = performance.now() + computeManifestRestoreTimeoutMs(job.oidc);
   await applyChange(job, action);
   state.starts = NO_STARTS;
   if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
@@ -210,14 +211,14 @@ type Payload = { bundle: string; key: string | undefined };
 const RESTORE_SLACK_MS = 60_000;
 
 /** How long a manifest may stay parked before the node restores it on its own. */
-export function computeRestoreTimeoutMs({ restart }: Pick<OidcSpec, 'restart'>): number {
+export function computeManifestRestoreTimeoutMs({ restart }: Pick<OidcSpec, 'restart'>): number {
   return (restart.minimumWaitSeconds + restart.stopTimeoutSeconds) * 1000 + RESTORE_SLACK_MS;
 }
 
 /** @throws ColonnadeError from the session's `run`. The next inspection shows how far the step got. */
 async function performAction(job: DriveNodeJob, action: MutatingAction): Promise<void> {
   const { session, access, payload, oidc } = job;
-  const deadline = String(computeRestoreTimeoutMs(oidc));
+  const deadline = String(computeManifestRestoreTimeoutMs(oidc));
   switch (action.do) {
     case 'begin':
       return session.run(access, {

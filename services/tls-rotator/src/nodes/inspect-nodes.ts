@@ -9,7 +9,7 @@ import {
   undefinedIfNotFound,
 } from '../kube/client.ts';
 import { sha256Hex } from '../rules/certificates.ts';
-import { NO_FILE, type NodeFacts, type NodeJournal } from '../rules/node-facts.ts';
+import { MISSING_FILE_HASH, type NodeFacts, type NodeJournal } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-state-machine.ts';
 import {
   type Allowlist,
@@ -21,7 +21,7 @@ import {
 import type { SshTarget } from '../ssh/connection.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import type { ApiServerState } from './api-server.ts';
-import { type NodeSnapshot, planNode, type RolloutPlanJob } from './plan-node.ts';
+import { type NodePlanInput, planNode, type RolloutPlanJob } from './plan-node.ts';
 import { getNodePaths, type NodeAddress, type NodeSession, type NodeSessionAccess } from './session.ts';
 
 /**
@@ -116,7 +116,7 @@ export type NodeInspection = ApiServerState & {
   loaded: string | undefined;
 };
 
-type InspectedState = NodeSnapshot & ApiServerState & Pick<NodeInspection, 'access'>;
+type InspectedState = NodePlanInput & ApiServerState & Pick<NodeInspection, 'access'>;
 
 /**
  * Inspects one node. Work in progress continues on the file that it started with, even if the spec has changed, because
@@ -170,7 +170,7 @@ async function readPreviouslyTrusted(
   currentText: string,
 ): Promise<string> {
   const backup = await session.readPrevious(access);
-  return previous === NO_FILE || sha256Hex(backup) === previous ? backup : currentText;
+  return previous === MISSING_FILE_HASH || sha256Hex(backup) === previous ? backup : currentText;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { findDownReason, hasUnfinishedWork } from '../rules/node-state-machine.ts';
+import { findApiServerDownReason, hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { ONLY_NODE_MESSAGE } from '../rules/rollout.ts';
 import type { RotationRefusal } from '../spec.ts';
 import type { NodeInspection } from './inspect-nodes.ts';
@@ -9,7 +9,7 @@ import type { RolloutResult } from './plan-node.ts';
  * recover.
  * @param downSince when each node was first seen down, on the monotonic clock. This function updates the map.
  */
-export function findObstacle(
+export function findRolloutObstacle(
   inspections: readonly NodeInspection[],
   downSince: Map<string, number>,
   graceMs: number,
@@ -19,7 +19,11 @@ export function findObstacle(
     const { name } = node;
     const downReason =
       failure ??
-      findDownReason(facts ?? { processes: [] }, inspection, plan && !plan.reload ? 'restart' : undefined);
+      findApiServerDownReason(
+        facts ?? { processes: [] },
+        inspection,
+        plan && !plan.reload ? 'restart' : undefined,
+      );
     const isOurRestart = facts !== undefined && hasUnfinishedWork(facts);
     const sinceMs = downSince.get(name) ?? performance.now();
     if (downReason === undefined || isOurRestart) downSince.delete(name);
@@ -32,7 +36,10 @@ export function findObstacle(
 }
 
 /** Marks a rollout that cannot make progress until an operator steps in. */
-export function withObstacle(result: RolloutResult, obstacle: RotationRefusal | undefined): RolloutResult {
+export function withRolloutObstacle(
+  result: RolloutResult,
+  obstacle: RotationRefusal | undefined,
+): RolloutResult {
   const { state, message } = result;
   if (state !== 'working') return result;
   if (obstacle !== undefined) return { ...result, obstacle };

@@ -7,7 +7,7 @@ import {
   type Pod,
   parsePod,
 } from '../rules/manifest.ts';
-import { type NodeFacts, type NodeProcess, parseJournal } from '../rules/node-facts.ts';
+import { type ApiServerProcess, type NodeFacts, parseJournal } from '../rules/node-facts.ts';
 
 /**
  * Parses the output of the helper's `look` verb.
@@ -53,7 +53,7 @@ function parseProcess(
   [id = '', age, commandLine, sameFile]: readonly string[],
   file: string,
   pod: Pod | undefined,
-): { process: NodeProcess; args: readonly string[] } {
+): { process: ApiServerProcess; args: readonly string[] } {
   const args = decodeBase64(commandLine).split('\n');
   const unread = sameFile === 'same-file' ? undefined : checkProcessReadsFile(file, args, pod);
   return { process: { id, ageMs: parseAge(age), unread }, args };

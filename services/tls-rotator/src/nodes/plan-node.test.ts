@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { createTestCa } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
-import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
+import { readIssuerCa, replaceIssuerCa } from '../rules/auth-config.ts';
 import { checkSource, sha256Hex } from '../rules/certificates.ts';
 import type { NodeJournal } from '../rules/node-facts.ts';
 import type { TlsSource } from '../source.ts';
@@ -65,14 +65,14 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
       assert.equal(plan(unparsableCa, node), newerCa);
       assert.equal(plan(newerCa + unparsableCa, node).trim(), newerCa.trim());
     }
-    const config = writeIssuerCa(CONFIG, ISSUER, newerCa + unparsableCa);
+    const config = replaceIssuerCa(CONFIG, ISSUER, newerCa + unparsableCa);
     assert.equal(readIssuerCa(plan(config, { loaded: 'another' }), ISSUER).trim(), newerCa.trim());
   });
 
   test('stays trusted during the change if an older API server works with it', () => {
     assert.equal(plan(unparsableCa), newerCa + unparsableCa);
     assert.equal(plan(newerCa + unparsableCa), newerCa + unparsableCa);
-    const config = writeIssuerCa(CONFIG, ISSUER, unparsableCa);
+    const config = replaceIssuerCa(CONFIG, ISSUER, unparsableCa);
     const node = { loaded: sha256Hex(config), serverAgeMs: 2 * FILE_AGE_MS };
     assert.equal(readIssuerCa(plan(config, node), ISSUER), newerCa + unparsableCa);
   });

@@ -1,11 +1,11 @@
-import type { TlsStep } from '@colonnade/contracts';
+import type { TlsRotationStep } from '@colonnade/contracts';
 import { RETRY_ANNOTATION } from '../kube/client.ts';
-import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
+import { readIssuerCa, replaceIssuerCa } from '../rules/auth-config.ts';
 import { removeUnparsableCertificates } from '../rules/ca-bundles.ts';
 import { sha256Hex } from '../rules/certificates.ts';
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-state-machine.ts';
-import { buildNodeBundle, type TrustFacts } from '../rules/rollout.ts';
+import { buildNodeCaBundle, type CaRetentionInput } from '../rules/rollout.ts';
 import type { TlsSource } from '../source.ts';
 import { getCaFilePath, type IngressTls, type OidcSpec, type RotationRefusal } from '../spec.ts';
 import type { IngressTlsStatus, NodeStatus } from '../status.ts';
@@ -54,7 +54,7 @@ export function buildDoneResult(nodes: readonly NodeStatus[]): RolloutResult {
 }
 
 /** The planned step for one node. `done` means that the node needs no change. */
-export type NodeStep = { name: string; does: TlsStep['does'] | 'done'; why: string };
+export type NodeStep = { name: string; does: TlsRotationStep['does'] | 'done'; why: string };
 
 /** Rolls out the trusted CAs to the nodes, one at a time. */
 export type NodeRoller = AsyncDisposable & {
@@ -72,15 +72,15 @@ export type NodeRoller = AsyncDisposable & {
 };
 
 /** Collects the facts that determine when old CAs are dropped. `source` is the source's CA bundle. */
-export function buildTrustFacts(
+export function buildCaRetentionInput(
   { oidc, servedSinceMs }: Pick<RolloutJob, 'oidc' | 'servedSinceMs'>,
   source: string,
-): TrustFacts {
+): CaRetentionInput {
   return { source, servedSinceMs, dropAfterMs: oidc.dropOldCAAfterSeconds * 1000, nowMs: Date.now() };
 }
 
 /** The inspection results that a node's plan depends on. */
-export type NodeSnapshot = {
+export type NodePlanInput = {
   currentText: string;
   /** The CAs to keep trusting in addition to the new ones. */
   trusted: string;
@@ -97,7 +97,7 @@ export type NodeSnapshot = {
  * allowed, the plan only finishes the work in progress.
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
-export function planNode(job: RolloutPlanJob, snapshot: NodeSnapshot): NodePlan & { bundle: string } {
+export function planNode(job: RolloutPlanJob, snapshot: NodePlanInput): NodePlan & { bundle: string } {
   const { currentText, trusted, facts, originalFile } = snapshot;
   const { oidc, source } = job;
   const basePlan = {
@@ -111,7 +111,7 @@ export function planNode(job: RolloutPlanJob, snapshot: NodeSnapshot): NodePlan 
     const target = facts.journal?.target ?? facts.ca?.hash ?? '';
     return { ...basePlan, target, keyTarget: undefined, bundle: currentText };
   }
-  const trust = buildTrustFacts(job, bundle);
+  const trust = buildCaRetentionInput(job, bundle);
   // Older Kubernetes releases parse more, and the ingress may still depend on such a CA. Once work has started, the
   // API server may be down, so the journal tells what was decided.
   const unfilteredText = buildFileText(oidc, trust, trusted, (existingBundle) => existingBundle);
@@ -131,7 +131,7 @@ export function planNode(job: RolloutPlanJob, snapshot: NodeSnapshot): NodePlan 
 }
 
 /** Whether the API server works with the node's file as it is now, which proves that it can parse every CA in it. */
-function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSnapshot): boolean {
+function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodePlanInput): boolean {
   if (!ready || ca === undefined) return false;
   if (loaded !== undefined) return loaded === ca.hash;
   return (
@@ -145,7 +145,7 @@ function computeAttemptIds(job: RolloutPlanJob): Pick<NodePlan, 'attempt' | 'sto
     sha256Hex(`${job.ingress.metadata.uid} ${signature}`).slice(0, 16);
   const { stopped } = job.status;
   return {
-    attempt: toAttemptId(computeStopSignature(job)),
+    attempt: toAttemptId(computeStoppedRolloutKey(job)),
     stoppedAttempt: stopped && toAttemptId(stopped.for),
   };
 }
@@ -174,15 +174,15 @@ function buildPlanSettings(
  */
 function buildFileText(
   { reload }: OidcSpec,
-  trust: TrustFacts,
+  trust: CaRetentionInput,
   currentText: string,
   filterBundle: (bundle: string) => string,
 ): string {
-  if (!reload.enabled) return buildNodeBundle(trust, filterBundle(currentText)).text;
+  if (!reload.enabled) return buildNodeCaBundle(trust, filterBundle(currentText)).text;
   const { issuerURL = '' } = reload;
   const currentCa = readIssuerCa(currentText, issuerURL);
-  const { text } = buildNodeBundle(trust, filterBundle(currentCa));
-  return text === currentCa ? currentText : writeIssuerCa(currentText, issuerURL, text);
+  const { text } = buildNodeCaBundle(trust, filterBundle(currentCa));
+  return text === currentCa ? currentText : replaceIssuerCa(currentText, issuerURL, text);
 }
 
 /** Combines the two things that restart a stopped rollout: the spec's generation and the retry annotation. */
@@ -194,6 +194,9 @@ export function getRetryKey({ metadata }: RolloutJob['ingress']): string {
  * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No work starts on a node until this value
  * changes.
  */
-export function computeStopSignature({ source, ingress }: Pick<RolloutJob, 'source' | 'ingress'>): string {
+export function computeStoppedRolloutKey({
+  source,
+  ingress,
+}: Pick<RolloutJob, 'source' | 'ingress'>): string {
   return `${sha256Hex(source?.facts.caBundle ?? '').slice(0, 16)} ${getRetryKey(ingress)}`;
 }

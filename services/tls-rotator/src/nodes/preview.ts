@@ -3,7 +3,12 @@ import { chooseNextAction, hasUnfinishedWork } from '../rules/node-state-machine
 import { findRestartBlocker } from '../rules/rollout.ts';
 import type { Allowlist, OidcSpec } from '../spec.ts';
 import { inspectNodes, type NodeInspection } from './inspect-nodes.ts';
-import { computeStopSignature, type NodeRoller, type NodeStep, type RolloutPlanJob } from './plan-node.ts';
+import {
+  computeStoppedRolloutKey,
+  type NodeRoller,
+  type NodeStep,
+  type RolloutPlanJob,
+} from './plan-node.ts';
 import { createNodeSession } from './session.ts';
 
 /** Whether a node has the desired files and its API server is running with them. */
@@ -24,7 +29,7 @@ export async function previewRollout(
   return {
     // Use the same order as `pickNextNode`: work in progress first, and unreachable nodes last.
     steps: steps.toSorted((a, b) => getStepRank(a) - getStepRank(b)),
-    stopped: stopped?.for === computeStopSignature(job) ? stopped : undefined,
+    stopped: stopped?.for === computeStoppedRolloutKey(job) ? stopped : undefined,
   };
 }
 

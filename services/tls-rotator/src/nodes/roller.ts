@@ -8,18 +8,18 @@ import type { Allowlist } from '../spec.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveNodeJob, type DriveNodeResult, driveNode } from './drive-node.ts';
 import { inspectNodes, type NodeInspection } from './inspect-nodes.ts';
-import { findObstacle, withObstacle } from './obstacles.ts';
+import { findRolloutObstacle, withRolloutObstacle } from './obstacles.ts';
 import {
   buildDoneResult,
-  computeStopSignature,
+  computeStoppedRolloutKey,
   type NodeRoller,
   type RolloutJob,
   type RolloutResult,
 } from './plan-node.ts';
 import { isNodeDone, previewRollout } from './preview.ts';
 import { createNodeSession, type NodeSession } from './session.ts';
-import { createSettledGuard, type SettledGuard } from './settled.ts';
-import { createNodeStatusRows, isNodeInProgress, type NodeStatusRows } from './status-rows.ts';
+import { createSettledRolloutSkipper, type SettledRolloutSkipper } from './settled.ts';
+import { createNodeStatusTracker, isNodeInProgress, type NodeStatusTracker } from './status-rows.ts';
 
 type RollerDeps = {
   client: KubeClient;
@@ -35,9 +35,9 @@ type RollerDeps = {
 /** The state kept for one IngressTLS between passes. */
 type RolloutState = {
   sessions: Map<string, NodeSession>;
-  /** When each node was first seen down. `findObstacle` maintains it. */
+  /** When each node was first seen down. `findRolloutObstacle` maintains it. */
   downSince: Map<string, number>;
-  rollUnlessSettled: SettledGuard;
+  rollUnlessSettled: SettledRolloutSkipper;
 };
 
 export function createNodeRoller(deps: RollerDeps): NodeRoller {
@@ -51,7 +51,7 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
       const state = states.get(uid) ?? {
         sessions: new Map(),
         downSince: new Map(),
-        rollUnlessSettled: createSettledGuard(deps.resyncMs),
+        rollUnlessSettled: createSettledRolloutSkipper(deps.resyncMs),
       };
       states.set(uid, state);
       return await state.rollUnlessSettled(job, () => rollOnce(deps, job, state));
@@ -76,10 +76,17 @@ async function rollOnce(deps: RollerDeps, job: RolloutJob, state: RolloutState):
     // Poll, because the SSH Secrets and the Nodes are not watched.
     return { ...toRefusedResult(toColonnadeError(error), job), requeueMs: 5 * deps.pollMs };
   }
-  const statusRows = createNodeStatusRows(job.status.nodes ?? [], inspections);
-  const obstacle = findObstacle(inspections, state.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
-  const onProgress = (result: RolloutResult) => job.onProgress(withObstacle(result, obstacle));
-  return withObstacle(await rollNextNode(deps, { ...job, onProgress, inspections, statusRows }), obstacle);
+  const statusRows = createNodeStatusTracker(job.status.nodes ?? [], inspections);
+  const obstacle = findRolloutObstacle(
+    inspections,
+    state.downSince,
+    job.oidc.restart.readyTimeoutSeconds * 1000,
+  );
+  const onProgress = (result: RolloutResult) => job.onProgress(withRolloutObstacle(result, obstacle));
+  return withRolloutObstacle(
+    await rollNextNode(deps, { ...job, onProgress, inspections, statusRows }),
+    obstacle,
+  );
 }
 
 /** Returns the node's session, creating a new one if its address has changed. */
@@ -106,7 +113,7 @@ function toRefusedResult(error: ColonnadeError, { status }: RolloutJob): Rollout
   };
 }
 
-type RolloutContext = RolloutJob & { inspections: readonly NodeInspection[]; statusRows: NodeStatusRows };
+type RolloutContext = RolloutJob & { inspections: readonly NodeInspection[]; statusRows: NodeStatusTracker };
 
 async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<RolloutResult> {
   const { inspections, statusRows, status, source } = context;
@@ -126,7 +133,7 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
     unfinished: inspection.facts !== undefined && hasUnfinishedWork(inspection.facts),
     done: isNodeDone(inspection),
   }));
-  const signature = computeStopSignature(context);
+  const signature = computeStoppedRolloutKey(context);
   const stopped = status.stopped?.for === signature ? status.stopped : undefined;
   const nextNode =
     stopped === undefined || views.some((view) => view.unfinished) ? pickNextNode(views) : undefined;
@@ -176,7 +183,7 @@ function describeWait({ node, obstacle }: NodeInspection, result: DriveNodeResul
 
 function buildWaitingResult(
   { pollMs }: RollerDeps,
-  statusRows: NodeStatusRows,
+  statusRows: NodeStatusTracker,
   message: string,
   unfinished: boolean,
 ): RolloutResult {
@@ -192,7 +199,7 @@ function buildWaitingResult(
 
 function buildStoppedResult(
   stopped: NonNullable<RolloutResult['stopped']>,
-  statusRows: NodeStatusRows,
+  statusRows: NodeStatusTracker,
   unfinished: boolean,
 ): RolloutResult {
   const message = `${stopped.node}: ${stopped.step}: ${stopped.output}`;
@@ -207,7 +214,7 @@ function buildStoppedResult(
 }
 
 /** Whether a node with work in progress has become unreachable. */
-function hasUnreachableWork(statusRows: NodeStatusRows): boolean {
+function hasUnreachableWork(statusRows: NodeStatusTracker): boolean {
   return statusRows.rows().some((row) => row.phase === 'Unreachable' && isNodeInProgress(row));
 }
 

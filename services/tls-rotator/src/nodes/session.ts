@@ -6,10 +6,10 @@ import { getCaFilePath, type OidcSpec } from '../spec.ts';
 import { connectSsh } from '../ssh/connect.ts';
 import type { SshConnection, SshTarget } from '../ssh/connection.ts';
 import {
+  type ApiServerProbeTarget,
   type ApiServerState,
-  fetchLoadedConfigHash,
+  fetchLoadedAuthConfigHash,
   inspectApiServer,
-  type ReadyProbe,
 } from './api-server.ts';
 import { parseNodeFacts } from './parse-node-facts.ts';
 
@@ -90,7 +90,7 @@ export type NodeAddress = { name: string; address: string };
 export type NodeSessionAccess = {
   ssh: Omit<SshTarget, 'host'>;
   paths: NodePaths;
-  probe: Omit<ReadyProbe, 'host'>;
+  probe: Omit<ApiServerProbeTarget, 'host'>;
 };
 
 /** A session with one node. It keeps its SSH connection open, and reconnects when needed. */
@@ -160,7 +160,7 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     isReady: async (access) => (await inspectServer(access)).ready,
     async fetchLoadedHash(access) {
       try {
-        return await fetchLoadedConfigHash(await ensureConnected(access), { ...access.probe, host });
+        return await fetchLoadedAuthConfigHash(await ensureConnected(access), { ...access.probe, host });
       } catch {
         return undefined;
       }

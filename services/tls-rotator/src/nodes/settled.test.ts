@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import { buildDoneResult, type RolloutJob } from './plan-node.ts';
-import { createSettledGuard } from './settled.ts';
+import { createSettledRolloutSkipper } from './settled.ts';
 
 test('a pass between resyncs skips the nodes without delaying their next inspection', async (t) => {
   mockClocks(t);
   const roll = t.mock.fn(async () => buildDoneResult([]));
-  const rollUnlessSettled = createSettledGuard(1000);
+  const rollUnlessSettled = createSettledRolloutSkipper(1000);
   const job = { ingress: { metadata: {} }, status: {} } as RolloutJob;
   await rollUnlessSettled(job, roll);
   t.mock.timers.tick(900);

@@ -1,21 +1,24 @@
 import { sha256Hex } from '../rules/certificates.ts';
 import { canDropOldCas } from '../rules/rollout.ts';
 import {
+  buildCaRetentionInput,
   buildDoneResult,
-  buildTrustFacts,
   getRetryKey,
   type RolloutJob,
   type RolloutResult,
 } from './plan-node.ts';
 
 /** Calls `roll` unless the nodes are already up to date. */
-export type SettledGuard = (job: RolloutJob, roll: () => Promise<RolloutResult>) => Promise<RolloutResult>;
+export type SettledRolloutSkipper = (
+  job: RolloutJob,
+  roll: () => Promise<RolloutResult>,
+) => Promise<RolloutResult>;
 
 /**
  * Creates a guard that skips an IngressTLS's nodes once they are all done, until `resyncMs` has passed or their desired
  * state changes.
  */
-export function createSettledGuard(resyncMs: number): SettledGuard {
+export function createSettledRolloutSkipper(resyncMs: number): SettledRolloutSkipper {
   let settled: { signature: string; untilMs: number } | undefined;
   return async (job, roll) => {
     const signature = hashDesiredState(job);
@@ -32,7 +35,7 @@ export function createSettledGuard(resyncMs: number): SettledGuard {
 function hashDesiredState(job: RolloutJob): string {
   const { oidc, source } = job;
   const canDropOldCa =
-    source !== undefined && canDropOldCas(buildTrustFacts(job, source.facts.caBundle ?? ''));
+    source !== undefined && canDropOldCas(buildCaRetentionInput(job, source.facts.caBundle ?? ''));
   const { caBundle = '' } = source?.facts ?? {};
   return sha256Hex(
     JSON.stringify([

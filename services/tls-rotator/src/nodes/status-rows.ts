@@ -5,7 +5,7 @@ import type { NodeInspection } from './inspect-nodes.ts';
 import { isNodeDone } from './preview.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */
-export type NodeStatusRows = {
+export type NodeStatusTracker = {
   rows(): readonly NodeStatus[];
   /** @returns whether the row's phase or message changed */
   update(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
@@ -20,10 +20,10 @@ export function isNodeInProgress({ startedAt, finishedAt }: NodeStatus): boolean
 }
 
 /** @param previousRows the rows from the previous pass */
-export function createNodeStatusRows(
+export function createNodeStatusTracker(
   previousRows: readonly NodeStatus[],
   inspections: readonly NodeInspection[],
-): NodeStatusRows {
+): NodeStatusTracker {
   const rows = new Map(
     inspections.map((inspection) => [inspection.node.name, buildInitialRow(previousRows, inspection)]),
   );

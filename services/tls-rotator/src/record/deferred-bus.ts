@@ -1,14 +1,14 @@
 import {
   type Bus,
   type BusConfig,
+  type BusRoute,
+  type BusServiceOptions,
   connectService,
-  type Route,
   type RunningBusService,
-  type ServiceDescription,
 } from '@colonnade/bus';
 import { ColonnadeError, type PeerChannel, startCall } from '@colonnade/contracts';
 import type { Logger } from '@colonnade/service-kit';
-import type { Flows } from '@colonnade/service-kit/flow';
+import type { FlowHealthRegistry } from '@colonnade/service-kit/flow';
 import type { SpoolItem } from './spool.ts';
 
 export type DeferredBus = AsyncDisposable & {
@@ -20,7 +20,7 @@ export type DeferredBus = AsyncDisposable & {
   /** @throws ColonnadeError `bus_unavailable` if there is no connection or the message was not stored */
   publish(item: SpoolItem): Promise<void>;
   /** Registers the routes to serve until the result is disposed. Call it once, before `connect`. */
-  serve(service: ServiceDescription, routes: readonly Route[]): AsyncDisposable;
+  serve(service: BusServiceOptions, routes: readonly BusRoute[]): AsyncDisposable;
   isConnected(): boolean;
   /** Call `listen` once, before `connect`. */
   peers: PeerChannel;
@@ -29,9 +29,13 @@ export type DeferredBus = AsyncDisposable & {
 const PUBLISH_TIMEOUT_MS = 5000;
 
 /** Creates a NATS connection that can be established later, so that a rotation never waits for NATS. */
-export function createDeferredBus(config: BusConfig, logger: Logger, flows?: Flows): DeferredBus {
+export function createDeferredBus(
+  config: BusConfig,
+  logger: Logger,
+  flows?: FlowHealthRegistry,
+): DeferredBus {
   let bus: Bus | undefined;
-  let serveArgs: [ServiceDescription, readonly Route[]] | undefined;
+  let serveArgs: [BusServiceOptions, readonly BusRoute[]] | undefined;
   let serving: Promise<RunningBusService> | undefined;
   let listenArgs: Parameters<PeerChannel['listen']> | undefined;
   let subscription: Disposable | undefined;

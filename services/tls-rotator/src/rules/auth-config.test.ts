@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseLoadedHash, readIssuerCa, writeIssuerCa } from './auth-config.ts';
+import { parseLoadedHash, readIssuerCa, replaceIssuerCa } from './auth-config.ts';
 
 const OLD_CA = '-----BEGIN CERTIFICATE-----\nAAA=\n-----END CERTIFICATE-----\n';
 const NEW_CA = '-----BEGIN CERTIFICATE-----\nBBB=\n-----END CERTIFICATE-----\n';
@@ -22,7 +22,7 @@ anonymous: { enabled: false }
 
 test("replaces one issuer's CA and leaves everything else unchanged", () => {
   assert.equal(readIssuerCa(CONFIG, url), OLD_CA);
-  const text = writeIssuerCa(CONFIG, url, NEW_CA);
+  const text = replaceIssuerCa(CONFIG, url, NEW_CA);
   assert.equal(readIssuerCa(text, url), NEW_CA);
   assert.equal(text, CONFIG.replace('AAA=', 'BBB='));
 });
@@ -31,7 +31,7 @@ test('adds a CA to an issuer that has none, in YAML or JSON', () => {
   for (const config of [CONFIG.replace('https://dex.example', 'https://x.example'), buildJsonConfig()]) {
     const issuer = 'https://other.example';
     assert.equal(readIssuerCa(config, issuer), '');
-    assert.equal(readIssuerCa(writeIssuerCa(config, issuer, NEW_CA), issuer), NEW_CA);
+    assert.equal(readIssuerCa(replaceIssuerCa(config, issuer, NEW_CA), issuer), NEW_CA);
   }
   function buildJsonConfig() {
     return JSON.stringify({
@@ -52,7 +52,11 @@ test('rejects an invalid configuration, or one without the issuer', () => {
     '1',
     'null',
   ])
-    assert.throws(() => writeIssuerCa(invalidConfig, url, NEW_CA), { code: 'unprocessable' }, invalidConfig);
+    assert.throws(
+      () => replaceIssuerCa(invalidConfig, url, NEW_CA),
+      { code: 'unprocessable' },
+      invalidConfig,
+    );
   assert.throws(() => readIssuerCa(CONFIG, 'https://dex.example/'), { code: 'unprocessable' });
 });
 

@@ -14,7 +14,7 @@ export function readIssuerCa(text: string, issuerUrl: string): string {
  * Replaces an issuer's CA. Everything else except whitespace is preserved, including comments.
  * @throws ColonnadeError `unprocessable` in the same cases as `readIssuerCa`
  */
-export function writeIssuerCa(text: string, issuerUrl: string, bundle: string): string {
+export function replaceIssuerCa(text: string, issuerUrl: string, bundle: string): string {
   const document = parseConfig(text);
   const value = new Scalar(bundle);
   value.type = Scalar.BLOCK_LITERAL;

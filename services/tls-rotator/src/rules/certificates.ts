@@ -1,6 +1,6 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { ExpiryStages } from '@colonnade/contracts';
+import type { ExpiryAlertTimes } from '@colonnade/contracts';
 import { computeExpiryStages } from './expiry.ts';
 import { findGoParseProblem } from './go-x509/certificate.ts';
 import {
@@ -24,7 +24,7 @@ export type SourceMaterial = {
   extraKey?: string | undefined;
 };
 
-export type SourceFacts = {
+export type ValidatedSourceMaterial = {
   /** The full chain as written to targets, with nothing but the certificates, each ending in a newline. */
   crt: string;
   /** The key as written to targets. */
@@ -33,7 +33,7 @@ export type SourceFacts = {
   extraKey: string | undefined;
   /** The earliest expiry among the certificates to be written, in epoch milliseconds. */
   notAfterMs: number;
-  stages: ExpiryStages;
+  stages: ExpiryAlertTimes;
   /** The SHA-256 of the leaf, in hex. */
   leafFingerprint: string;
   /** The SHA-256 of `crt`. */
@@ -45,7 +45,7 @@ export type SourceFacts = {
 };
 
 export type SourceVerdict =
-  | { ok: true; facts: SourceFacts }
+  | { ok: true; facts: ValidatedSourceMaterial }
   | { ok: false; faults: readonly SourceProblem[] };
 
 /**

@@ -12,7 +12,7 @@ const CRASH_LOOP_STARTS = 3;
  * Adds the starts that an inspection shows. Processes reveal them on any node, but a quick crash falls between two
  * inspections and leaves only its log. The kubelet soon deletes that, so no single inspection can count them all.
  */
-export function addStarts(starts: ApiServerStarts, facts: NodeFacts): ApiServerStarts {
+export function addApiServerStarts(starts: ApiServerStarts, facts: NodeFacts): ApiServerStarts {
   const isRecent = ({ ageMs }: { ageMs: number }) => ageMs < getMsSinceChange(facts);
   const logs = facts.logs ?? [];
   return {

@@ -1,11 +1,11 @@
-import { computeExpiryThreshold, type ExpiryStages, HEALTH_CHECKS } from '@colonnade/contracts';
+import { computeExpiryThreshold, type ExpiryAlertTimes, HEALTH_CHECKS } from '@colonnade/contracts';
 
 const { leftMs, leftShare, urgentMs, urgentShare } = HEALTH_CHECKS.ingress_certificate.limits;
 
 /** Returns the earliest stages among the certificates, each measured against its own lifetime. */
 export function computeExpiryStages(
   certificates: readonly { validFrom: string; validTo: string }[],
-): ExpiryStages {
+): ExpiryAlertTimes {
   const findEarliest = (limits: Parameters<typeof computeExpiryThreshold>[2]) =>
     Math.min(
       ...certificates.map(({ validFrom, validTo }) =>

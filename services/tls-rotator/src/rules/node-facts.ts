@@ -20,7 +20,7 @@ export type NodeFacts = {
   /** The path of the log that the latest rollback saved. */
   savedLog?: string | undefined;
   /** The running kube-apiserver processes. There may be two while one is shutting down. */
-  processes: readonly NodeProcess[];
+  processes: readonly ApiServerProcess[];
   /** Whether a restorer is set up to put the manifest back without the rotator's help, even after a reboot. */
   armed: boolean;
   /** The node has neither systemd nor cron, so no restorer can be armed. */
@@ -31,7 +31,7 @@ export type NodeFacts = {
   lastJournal?: NodeJournal | undefined;
 };
 
-export type NodeProcess = {
+export type ApiServerProcess = {
   /** Combines the boot ID, PID and start time, so it is unique even if the clock changes. */
   id: string;
   ageMs: number;
@@ -68,10 +68,10 @@ export type NodeJournal = {
   annotated?: boolean;
 };
 
-export const NO_FILE = 'none';
+export const MISSING_FILE_HASH = 'none';
 
 export function getNodeCaHash(facts: NodeFacts): string {
-  return facts.ca?.hash ?? NO_FILE;
+  return facts.ca?.hash ?? MISSING_FILE_HASH;
 }
 
 /** Returns the time since the manifest, the file or the journal last changed. Timeouts count from then. */

@@ -1,7 +1,7 @@
 // The lasting messages of a stopped rollout. Each says what failed, which CA the node has, and where to look.
 import { getNodeCaHash, type NodeFacts, type NodeJournal, type StepFailure } from './node-facts.ts';
 
-export const NO_TIMER_MESSAGE =
+export const NO_SYSTEMD_OR_CRON_MESSAGE =
   'it has neither systemd nor cron, so nothing would restore the manifest after a reboot. Install cron';
 export const NO_CONFIG_HASH_MESSAGE =
   'its API server does not report the hash of its authentication configuration. Either it is older than Kubernetes 1.34, it runs without --authentication-config, or tls-rotator is not allowed to read /metrics. Set reload.restartWithoutMetric to restart it instead';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '@colonnade/test-support/tls-rotator/model-node';
-import { addStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
+import { addApiServerStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
 import type { NodeJournal } from './node-facts.ts';
 import { chooseNextAction, type NodePlan } from './node-state-machine.ts';
 
@@ -32,7 +32,7 @@ function roll(node: ModelNode, plan: NodePlan, onStep = (_step: number) => false
   for (let step = 0; step < 1800; step += 1) {
     if (onStep(step)) starts = NO_STARTS;
     const facts = node.facts();
-    starts = addStarts(starts, facts);
+    starts = addApiServerStarts(starts, facts);
     const action = chooseNextAction(facts, plan, {
       ...node.probe(),
       isCrashLoop: isCrashLoop(starts, facts),

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { NodeFacts } from './node-facts.ts';
 import {
+  type ApiServerConditions,
   chooseNextAction,
   hasUnfinishedWork,
   type NodeAction,
-  type NodeContext,
   type NodePlan,
 } from './node-state-machine.ts';
 
@@ -19,7 +19,7 @@ const PLAN: NodePlan = {
   file: '/etc/kubernetes/authentication.yaml',
   reload: { timeoutMs: 180_000, otherwiseRestart: false },
 };
-const CONTEXT: NodeContext = {
+const CONTEXT: ApiServerConditions = {
   ready: true,
   gate: 'it is the only node',
   gateReload: undefined,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
-import { NO_FILE, type NodeFacts, type NodeJournal, parseJournal } from './node-facts.ts';
+import { MISSING_FILE_HASH, type NodeFacts, type NodeJournal, parseJournal } from './node-facts.ts';
 import { chooseNextAction, hasUnfinishedWork, type NodeAction, type NodePlan } from './node-state-machine.ts';
 
 const PLAN: NodePlan = {
@@ -76,7 +76,7 @@ class SimulatedNode {
     this.processes = this.processes.filter(({ endsAtMs }) => endsAtMs > this.nowMs);
     if (this.where === 'in-place' && this.processes.length === 0) {
       this.restarts += 1;
-      const loaded = this.ca?.hash ?? NO_FILE;
+      const loaded = this.ca?.hash ?? MISSING_FILE_HASH;
       const endsAtMs = Number.POSITIVE_INFINITY;
       this.processes = [{ id: `restart-${this.restarts}`, startedAtMs: this.nowMs, loaded, endsAtMs }];
     }
@@ -361,7 +361,7 @@ test('ignores an invalid journal', () => {
     version: 1,
     phase: 'back',
     target: 'a',
-    previous: NO_FILE,
+    previous: MISSING_FILE_HASH,
     oldProcesses: ['x'],
     parks: 1,
   };

@@ -1,10 +1,10 @@
 import {
+  type ApiServerProcess,
   getMsSinceChange,
   getNodeCaHash,
-  NO_FILE,
+  MISSING_FILE_HASH,
   type NodeFacts,
   type NodeJournal,
-  type NodeProcess,
   type StepFailure,
 } from './node-facts.ts';
 import {
@@ -14,7 +14,7 @@ import {
   describeRolledBack,
   NO_CONFIG_HASH_MESSAGE,
   NO_MANIFEST_MESSAGE,
-  NO_TIMER_MESSAGE,
+  NO_SYSTEMD_OR_CRON_MESSAGE,
 } from './node-messages.ts';
 
 /** A node's desired state, and the timeouts for reaching it. */
@@ -51,7 +51,7 @@ export type ReloadPlan = {
   otherwiseRestart: boolean;
 };
 
-export type NodeContext = {
+export type ApiServerConditions = {
   /** Whether the node's own API server is ready, as checked through the SSH connection. */
   ready: boolean;
   /** The address that was checked and the error, if it is not ready. */
@@ -98,7 +98,7 @@ const MAX_BACK_OFF_MS = 300_000;
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
  * inspection shows everything needed to resume.
  */
-export function chooseNextAction(facts: NodeFacts, plan: NodePlan, context: NodeContext): NodeAction {
+export function chooseNextAction(facts: NodeFacts, plan: NodePlan, context: ApiServerConditions): NodeAction {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
   if (manifest.where === 'missing')
@@ -118,11 +118,11 @@ function toFailAction({ step, output }: StepFailure): Extract<NodeAction, { do: 
   return { do: 'fail', step, reason: output };
 }
 
-function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: NodeContext): NodeAction {
+function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: ApiServerConditions): NodeAction {
   const { manifest, ca, lastJournal } = facts;
   if (manifest.where === 'parked') return { do: 'unpark' };
   const apply = chooseApplyMode(plan, context);
-  const downReason = findDownReason(facts, context, apply);
+  const downReason = findApiServerDownReason(facts, context, apply);
   if (downReason !== undefined)
     return { do: 'wait', phase: 'Waiting', reason: `${downReason}, so work on this node cannot start` };
   if (apply === undefined) return failWithState(facts, 'reload', NO_CONFIG_HASH_MESSAGE);
@@ -143,9 +143,9 @@ function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: NodeCon
  * Explains why a node has no API server to work with. A reload is proven by the server's own report, but a restart
  * needs a process to inspect.
  */
-export function findDownReason(
+export function findApiServerDownReason(
   { processes }: Pick<NodeFacts, 'processes'>,
-  { ready, probeError }: Pick<NodeContext, 'ready' | 'probeError'>,
+  { ready, probeError }: Pick<ApiServerConditions, 'ready' | 'probeError'>,
   apply: NodeJournal['apply'],
 ): string | undefined {
   if (!ready) return `its API server is not ready${parenthesize(probeError)}`;
@@ -160,7 +160,7 @@ function parenthesize(text: string | undefined): string {
 function findSetupProblem(facts: NodeFacts, apply: NodeJournal['apply']): string | undefined {
   const duplicatesProblem = describeDuplicateManifests(facts);
   if (apply === 'reload') return duplicatesProblem ?? findUnreadReason(facts);
-  return duplicatesProblem ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER_MESSAGE : undefined);
+  return duplicatesProblem ?? facts.unread ?? (facts.lacksTimer ? NO_SYSTEMD_OR_CRON_MESSAGE : undefined);
 }
 
 /** One process that reads the file is enough, because a node may also host the API servers of other clusters. */
@@ -172,7 +172,7 @@ function findUnreadReason({ processes }: NodeFacts): string | undefined {
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
  * journal.
  */
-function chooseApplyMode({ reload }: NodePlan, { loaded }: NodeContext): NodeJournal['apply'] {
+function chooseApplyMode({ reload }: NodePlan, { loaded }: ApiServerConditions): NodeJournal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
   return reload.otherwiseRestart ? 'restart' : undefined;
@@ -212,7 +212,7 @@ function chooseForwardAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: NodeContext,
+  context: ApiServerConditions,
 ): NodeAction {
   // The source has changed since work started. A rollback should still restore the original file.
   if (journal.target !== plan.target) return { do: 'begin', journal: createJournal(facts, plan, journal) };
@@ -240,7 +240,7 @@ function chooseRollbackAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: NodeContext,
+  context: ApiServerConditions,
 ): NodeAction {
   if ((journal.resumed ?? journal.attempt) !== plan.attempt)
     return { do: 'resume', journal: buildResumedJournal(journal, plan) };
@@ -276,7 +276,7 @@ function isFileRestoreEnough(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  { ready }: NodeContext,
+  { ready }: ApiServerConditions,
 ): boolean {
   if (!ready) return false;
   if (journal.apply === 'reload')
@@ -291,7 +291,7 @@ function chooseApplyAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: NodeContext,
+  context: ApiServerConditions,
 ): NodeAction | StepFailure {
   if (journal.apply === 'reload') return chooseReloadAction(facts, journal, plan, context);
   if (hasOldProcess(facts, journal)) return chooseRestartAction(facts, journal, context);
@@ -319,7 +319,7 @@ function chooseReloadAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: NodeContext,
+  context: ApiServerConditions,
 ): NodeAction | StepFailure {
   const expectedHash = journal.phase === 'forward' ? journal.target : journal.previous;
   if (context.ready && context.loaded === expectedHash) return FINISH;
@@ -329,7 +329,7 @@ function chooseReloadAction(
     context.loaded === undefined
       ? 'its API server does not report which configuration it uses'
       : 'its API server is still using a different file. Either it rejected this one, or it cannot see the change (a file that is mounted on its own is never updated)';
-  return { step: 'reload', output: findDownReason(facts, context, 'reload') ?? output };
+  return { step: 'reload', output: findApiServerDownReason(facts, context, 'reload') ?? output };
 }
 
 function isReloadOverdue(facts: NodeFacts, { reload }: NodePlan): boolean {
@@ -343,7 +343,7 @@ const RELOAD_TIMEOUT_MS = 180_000;
 function chooseRestartAction(
   facts: NodeFacts,
   journal: NodeJournal,
-  context: NodeContext,
+  context: ApiServerConditions,
 ): NodeAction | StepFailure {
   if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.
@@ -361,7 +361,7 @@ function chooseWriteAction(
   const currentHash = getNodeCaHash(facts);
   if (phase === 'forward') return currentHash === target ? undefined : { do: 'write', which: 'target' };
   // Any other content is an operator's repair, which may be all that lets the API server start.
-  const isOurs = currentHash === target || currentHash === NO_FILE;
+  const isOurs = currentHash === target || currentHash === MISSING_FILE_HASH;
   return isOurs && currentHash !== previous ? { do: 'write', which: 'previous' } : undefined;
 }
 
@@ -370,7 +370,7 @@ function isKeyCurrent(facts: NodeFacts, plan: NodePlan): boolean {
   return plan.keyTarget === undefined || facts.keyHash === plan.keyTarget;
 }
 
-function listOldProcesses(facts: NodeFacts): readonly NodeProcess[] {
+function listOldProcesses(facts: NodeFacts): readonly ApiServerProcess[] {
   const { ca } = facts;
   return ca === undefined ? [] : facts.processes.filter(({ ageMs }) => ageMs >= ca.ageMs);
 }

@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { createTestCa } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
-import { buildNodeBundle, canDropOldCas, getOldCaDropTimeMs, type TrustFacts } from './rollout.ts';
+import { buildNodeCaBundle, type CaRetentionInput, canDropOldCas, getOldCaDropTimeMs } from './rollout.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -18,7 +18,7 @@ describe("a node's CA bundle", { skip }, () => {
   });
   after(() => dir[Symbol.asyncDispose]());
 
-  const buildFacts = (overrides: Partial<TrustFacts> = {}): TrustFacts => ({
+  const buildFacts = (overrides: Partial<CaRetentionInput> = {}): CaRetentionInput => ({
     source: newer,
     servedSinceMs: undefined,
     dropAfterMs: 1000,
@@ -27,15 +27,15 @@ describe("a node's CA bundle", { skip }, () => {
   });
 
   test('holds both CAs at first, and only the new one after it has been served long enough', () => {
-    assert.equal(buildNodeBundle(buildFacts(), older).text, newer + older);
-    assert.equal(buildNodeBundle(buildFacts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
-    assert.equal(buildNodeBundle(buildFacts({ servedSinceMs: 4000 }), newer + older).text, newer);
-    assert.equal(buildNodeBundle(buildFacts(), '').text, newer);
+    assert.equal(buildNodeCaBundle(buildFacts(), older).text, newer + older);
+    assert.equal(buildNodeCaBundle(buildFacts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
+    assert.equal(buildNodeCaBundle(buildFacts({ servedSinceMs: 4000 }), newer + older).text, newer);
+    assert.equal(buildNodeCaBundle(buildFacts(), '').text, newer);
   });
 
   test('is left unchanged if it already holds the new CA', () => {
     const text = `# by hand\n${older}${newer}`;
-    assert.equal(buildNodeBundle(buildFacts(), text).text, text);
+    assert.equal(buildNodeCaBundle(buildFacts(), text).text, text);
   });
 
   test('drops the old CA at a predictable time', () => {

@@ -1,7 +1,7 @@
 import { hasAllCertificates, joinBundles } from './ca-bundles.ts';
 import { sha256Hex } from './certificates.ts';
 
-export type NodeView = {
+export type NodeRolloutState = {
   name: string;
   /** Whether the node's own API server is ready. */
   ready: boolean;
@@ -17,7 +17,7 @@ export type NodeView = {
  * Picks the node to work on: one with work in progress, or else the first that is not done.
  * @returns undefined if every node is done or unreachable
  */
-export function pickNextNode(nodes: readonly NodeView[]): NodeView | undefined {
+export function pickNextNode(nodes: readonly NodeRolloutState[]): NodeRolloutState | undefined {
   return nodes.find((node) => node.unfinished) ?? nodes.find((node) => !node.done && !node.unreachable);
 }
 
@@ -29,7 +29,7 @@ export const ONLY_NODE_MESSAGE = 'it is the only node: its restart needs restart
  */
 export function findRestartBlocker(
   name: string,
-  nodes: readonly Pick<NodeView, 'name' | 'ready'>[],
+  nodes: readonly Pick<NodeRolloutState, 'name' | 'ready'>[],
   allowDowntime: boolean,
 ): string | undefined {
   const others = nodes.filter((node) => node.name !== name);
@@ -42,7 +42,7 @@ export function findRestartBlocker(
 /** The contents that a node's file should have in this pass, and their hash. */
 type NodeBundle = { text: string; hash: string };
 
-export type TrustFacts = {
+export type CaRetentionInput = {
   /** The source's CA bundle. */
   source: string;
   /** When every Secret was first seen to hold the source's certificate, or undefined if that has not happened yet. */
@@ -53,7 +53,7 @@ export type TrustFacts = {
 };
 
 /** Whether old CAs can be dropped, because the ingress has served only certificates from the new CA for long enough. */
-export function canDropOldCas(facts: TrustFacts): boolean {
+export function canDropOldCas(facts: CaRetentionInput): boolean {
   return facts.servedSinceMs !== undefined && facts.nowMs - facts.servedSinceMs >= facts.dropAfterMs;
 }
 
@@ -63,7 +63,7 @@ export function canDropOldCas(facts: TrustFacts): boolean {
  * serves.
  * @param currentBundle the node's current file, or an empty string if it has none
  */
-export function buildNodeBundle(facts: TrustFacts, currentBundle: string): NodeBundle {
+export function buildNodeCaBundle(facts: CaRetentionInput, currentBundle: string): NodeBundle {
   const text = canDropOldCas(facts)
     ? buildFinalBundle(facts.source, currentBundle)
     : buildTransitionBundle(facts.source, currentBundle);
@@ -81,7 +81,7 @@ function buildFinalBundle(source: string, currentBundle: string): string {
 }
 
 /** Returns when the old CAs will be dropped, in epoch milliseconds, or undefined if no drop is scheduled. */
-export function getOldCaDropTimeMs(facts: TrustFacts): number | undefined {
+export function getOldCaDropTimeMs(facts: CaRetentionInput): number | undefined {
   return facts.servedSinceMs === undefined || canDropOldCas(facts)
     ? undefined
     : facts.servedSinceMs + facts.dropAfterMs;

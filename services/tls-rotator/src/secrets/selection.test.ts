@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findRestartBlocker, type NodeView, pickNextNode } from '../rules/rollout.ts';
-import { findSecretOwner, isContested, NO_CONTENTION, recordRestore, selectNamespaces } from './selection.ts';
+import { findRestartBlocker, type NodeRolloutState, pickNextNode } from '../rules/rollout.ts';
+import {
+  findSecretOwner,
+  isContested,
+  NO_CONTENTION,
+  recordOverwrittenSecretRestore,
+  selectNamespaces,
+} from './selection.ts';
 
 const source = { namespace: 'ingress', name: 'ingress-tls' };
 const existing = ['ingress', 'a', 'b', 'c'].map((name) => ({ name, terminating: name === 'c' }));
@@ -48,20 +54,28 @@ test('the older of two claims on a Secret wins', () => {
 
 test('three overwrites in ten minutes make a Secret contested, with a growing backoff that resets after a quiet day', () => {
   const minute = 60_000;
-  let contention = recordRestore(recordRestore(NO_CONTENTION, 0), 4 * minute);
+  let contention = recordOverwrittenSecretRestore(
+    recordOverwrittenSecretRestore(NO_CONTENTION, 0),
+    4 * minute,
+  );
   assert.ok(!isContested(contention, 4 * minute));
-  assert.ok(!isContested(recordRestore(contention, 15 * minute), 15 * minute), 'they lie too far apart');
-  contention = recordRestore(contention, 9 * minute);
+  assert.ok(
+    !isContested(recordOverwrittenSecretRestore(contention, 15 * minute), 15 * minute),
+    'they lie too far apart',
+  );
+  contention = recordOverwrittenSecretRestore(contention, 9 * minute);
   assert.ok(isContested(contention, 18 * minute));
   assert.ok(!isContested(contention, 19 * minute));
-  for (const minutes of [20, 21, 22]) contention = recordRestore(contention, minutes * minute);
+  for (const minutes of [20, 21, 22])
+    contention = recordOverwrittenSecretRestore(contention, minutes * minute);
   assert.equal(contention.backOffUntilMs, 42 * minute);
-  for (const minutes of [3000, 3001, 3002]) contention = recordRestore(contention, minutes * minute);
+  for (const minutes of [3000, 3001, 3002])
+    contention = recordOverwrittenSecretRestore(contention, minutes * minute);
   assert.equal(contention.backOffUntilMs, 3012 * minute);
 });
 
 test('picks one node at a time, unfinished ones first, and none while another is down', () => {
-  const node = (name: string, overrides: Partial<NodeView> = {}): NodeView => ({
+  const node = (name: string, overrides: Partial<NodeRolloutState> = {}): NodeRolloutState => ({
     name,
     ready: true,
     unreachable: false,

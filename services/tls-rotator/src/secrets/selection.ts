@@ -105,7 +105,10 @@ export function isContested(contention: SecretContention, nowMs: number): boolea
 /**
  * Records that we restored a target after someone else changed it. Three restores in ten minutes mark it as contested.
  */
-export function recordRestore(contention: SecretContention, nowMs: number): SecretContention {
+export function recordOverwrittenSecretRestore(
+  contention: SecretContention,
+  nowMs: number,
+): SecretContention {
   const lastRestoreMs = contention.restoreTimes.at(-1) ?? 0;
   const rounds =
     nowMs - Math.max(lastRestoreMs, contention.backOffUntilMs) > BACK_OFF_RESET_MS ? 0 : contention.rounds;

@@ -5,8 +5,8 @@ import { createTestCa } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { KubeClient, KubeSecret } from '../kube/client.ts';
-import { createSecretSync, type SyncJob, type SyncTelemetry } from './sync.ts';
-import { type TargetView, toTargetView } from './write-target.ts';
+import { createSecretSync, type SecretSyncJob, type SyncTelemetry } from './sync.ts';
+import { type CachedSecretSummary, toCachedSecretSummary } from './write-target.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -18,14 +18,14 @@ const TELEMETRY: SyncTelemetry = {
 };
 
 function createFakeCluster(types: Readonly<Record<string, string>>) {
-  const views = new Map<string, TargetView>();
+  const views = new Map<string, CachedSecretSummary>();
   const buildSecret = (namespace: string, type: string, data: KubeSecret['data'] = {}): KubeSecret => ({
     metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
     type,
     data,
   });
   for (const [namespace, type] of Object.entries(types))
-    views.set(namespace, toTargetView(buildSecret(namespace, type)));
+    views.set(namespace, toCachedSecretSummary(buildSecret(namespace, type)));
   let refusal: ColonnadeError | undefined;
   const client = {
     request: async (_method: string, path: string, { body }: { body: KubeSecret }) => {
@@ -34,7 +34,7 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
       return buildSecret(namespace, views.get(namespace)?.type ?? body.type ?? '', body.data);
     },
   } as unknown as KubeClient;
-  const job: SyncJob = {
+  const job: SecretSyncJob = {
     owner: 'u',
     secretName: 'tls',
     createIfMissing: true,
@@ -43,7 +43,8 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
     findOtherOwner: () => undefined,
     targets: {
       get: (namespace) => views.get(namespace),
-      recordWrite: (secret) => void views.set(secret.metadata.namespace as string, toTargetView(secret)),
+      recordWrite: (secret) =>
+        void views.set(secret.metadata.namespace as string, toCachedSecretSummary(secret)),
     },
   };
   const setRefusal = (next: ColonnadeError | undefined) => {
@@ -51,7 +52,10 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
   };
   /** Simulates another writer changing a Secret. */
   const overwriteSecret = (namespace: string) =>
-    views.set(namespace, toTargetView(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
+    views.set(
+      namespace,
+      toCachedSecretSummary(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })),
+    );
   return { client, job, views, setRefusal, overwriteSecret };
 }
 
@@ -120,7 +124,7 @@ test('protects the existing certificate of a new target, but not that of a known
   await sync.run({ ...job, selection: { ...job.selection, targets: ['known'] } });
   const leaf = { fingerprint: 'f', hosts: ['wiki.test'], isSelfSigned: false, notAfterMs: 0 };
   for (const [namespace, view] of views) views.set(namespace, { ...view, hash: 'other', leaf });
-  const guarded: SyncJob = { ...job, findKeepReason: ({ hosts }) => `drops ${hosts}` };
+  const guarded: SecretSyncJob = { ...job, findKeepReason: ({ hosts }) => `drops ${hosts}` };
   assert.deepEqual(sync.plan(guarded).changes, [{ namespace: 'known', does: 'update' }]);
   const { written, failures } = await sync.run(guarded);
   assert.deepEqual(written, [{ namespace: 'known', outcome: 'updated' }]);
@@ -149,7 +153,7 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
   const { job, views } = createFakeCluster({ own: '', both: '', clients: '', none: '' });
   const oldData = { 'tls.crt': base64(first.issue('old').cert) };
   for (const namespace of job.selection.targets)
-    views.set(namespace, toTargetView(buildSecret(namespace, oldData)));
+    views.set(namespace, toCachedSecretSummary(buildSecret(namespace, oldData)));
   const client = {
     request: async (_method: string, path: string, { body }: { body: KubeSecret }) =>
       buildSecret(path.split('/')[4] as string, body.data),
@@ -159,6 +163,6 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
   for (const _pass of ['writes', 'finds nothing to write'])
     assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, ['own']);
   cas.own = second.cert;
-  views.set('own', toTargetView(buildSecret('own', data)));
+  views.set('own', toCachedSecretSummary(buildSecret('own', data)));
   assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, []);
 });

@@ -5,17 +5,17 @@ import {
   isContested,
   type NamespaceSelection,
   NO_CONTENTION,
-  recordRestore,
+  recordOverwrittenSecretRestore,
   type SecretContention,
 } from './selection.ts';
 import {
+  type CachedSecretSummary,
   describeImmutableSecret,
   hashTargetData,
   type TargetData,
-  type TargetView,
+  type TargetSecretWriteResult,
   TLS_TYPE,
-  type WriteResult,
-  writeTarget,
+  writeTargetSecret,
 } from './write-target.ts';
 
 export const TARGET_OUTCOMES = [
@@ -27,10 +27,10 @@ export const TARGET_OUTCOMES = [
   'contested',
   'conflict',
 ] as const;
-export type TargetCounts = Record<(typeof TARGET_OUTCOMES)[number], number>;
+export type TargetOutcomeCounts = Record<(typeof TARGET_OUTCOMES)[number], number>;
 export type TargetFailure = { namespace: string; reason: string };
 export type SyncResult = {
-  counts: TargetCounts;
+  counts: TargetOutcomeCounts;
   /** The first 20 failures, in this order: unconfirmed, failed, contested, conflicting. */
   failures: readonly TargetFailure[];
   /** Whether any target is waiting for an operator's confirmation. Such a target counts as failed. */
@@ -44,7 +44,7 @@ export type SyncResult = {
   outdatedCa: readonly string[];
 };
 
-export type SyncJob = {
+export type SecretSyncJob = {
   /** The UID of the IngressTLS. */
   owner: string;
   secretName: string;
@@ -57,7 +57,7 @@ export type SyncJob = {
   findKeepReason?: ((currentLeaf: LeafCertificate) => string | undefined) | undefined;
   /** The `retry` annotation. Changing it clears the backoff of failed and contested targets. */
   retry?: string | undefined;
-  targets: { get(namespace: string): TargetView | undefined; recordWrite(secret: KubeSecret): void };
+  targets: { get(namespace: string): CachedSecretSummary | undefined; recordWrite(secret: KubeSecret): void };
 };
 
 const MAX_REPORTED_FAILURES = 20;
@@ -85,8 +85,8 @@ const RETRY_BACKOFF = { firstMs: 5000, maxMs: 10 * 60_000, jitter: STANDARD_JITT
 
 type Tally = ReturnType<typeof createTally>;
 
-function createTally(job: SyncJob) {
-  const counts = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetCounts;
+function createTally(job: SecretSyncJob) {
+  const counts = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetOutcomeCounts;
   const failures: Record<'unconfirmed' | 'failed' | 'contested' | 'conflict', TargetFailure[]> = {
     unconfirmed: [],
     failed: [],
@@ -106,7 +106,7 @@ function createTally(job: SyncJob) {
       .flatMap((group) => group.toSorted((a, b) => (a.namespace < b.namespace ? -1 : 1)))
       .slice(0, MAX_REPORTED_FAILURES);
   return {
-    add(namespace: string, result: Exclude<WriteResult, { outcome: 'failed' }>) {
+    add(namespace: string, result: Exclude<TargetSecretWriteResult, { outcome: 'failed' }>) {
       counts[result.outcome] += 1;
       if (result.outcome === 'updated' || result.outcome === 'created')
         written.push({ namespace, outcome: result.outcome });
@@ -115,7 +115,7 @@ function createTally(job: SyncJob) {
       retryAtMs = Math.min(retryAtMs ?? atMs, atMs);
       fail('failed', namespace, `${reason}; the next try is at ${new Date(atMs).toISOString()}`);
     },
-    count(outcome: keyof TargetCounts) {
+    count(outcome: keyof TargetOutcomeCounts) {
       counts[outcome] += 1;
     },
     contested(namespace: string, untilMs: number) {
@@ -142,7 +142,11 @@ function createTally(job: SyncJob) {
   };
 }
 
-function listNonTlsTargets({ selection, targets, findOtherOwner }: SyncJob): SyncResult['nonTlsTargets'] {
+function listNonTlsTargets({
+  selection,
+  targets,
+  findOtherOwner,
+}: SecretSyncJob): SyncResult['nonTlsTargets'] {
   const getType = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
   return selection.targets
     .filter((namespace) => getType(namespace) !== TLS_TYPE && findOtherOwner(namespace) === undefined)
@@ -152,7 +156,7 @@ function listNonTlsTargets({ selection, targets, findOtherOwner }: SyncJob): Syn
 type SyncPlan = {
   /** The changes in the order in which they would start. */
   changes: readonly { namespace: string; does: 'update' | 'create' }[];
-  counts: TargetCounts;
+  counts: TargetOutcomeCounts;
   failures: readonly TargetFailure[];
 };
 
@@ -161,9 +165,9 @@ type SyncPlan = {
  * another program puts there is overwritten.
  */
 function findKeepReason(
-  job: SyncJob,
+  job: SecretSyncJob,
   state: TargetState | undefined,
-  existing: TargetView | undefined,
+  existing: CachedSecretSummary | undefined,
 ): string | undefined {
   return state?.writtenHash === undefined && existing?.leaf !== undefined
     ? job.findKeepReason?.(existing.leaf)
@@ -172,7 +176,7 @@ function findKeepReason(
 
 /** Whether a target needs no write, or must not be written right now. If so, it is added to the tally. */
 function tallyIfSkipped(
-  job: SyncJob,
+  job: SecretSyncJob,
   target: { namespace: string; desiredHash: string; state: TargetState | undefined; tally: Tally },
 ): boolean {
   const { namespace, desiredHash, state, tally } = target;
@@ -195,14 +199,18 @@ function tallyIfSkipped(
   return true;
 }
 
-function isBackingOff(failure: FailedWrite, desiredHash: string, existing: TargetView | undefined): boolean {
+function isBackingOff(
+  failure: FailedWrite,
+  desiredHash: string,
+  existing: CachedSecretSummary | undefined,
+): boolean {
   const isSame = failure.desiredHash === desiredHash && failure.version === existing?.resourceVersion;
   // A longer wait than any back-off means that the date was set back.
   return isSame && Date.now() < failure.retryAtMs && failure.retryAtMs - Date.now() <= RETRY_BACKOFF.maxMs;
 }
 
 /** @param states the state from this process's earlier passes, which is not shared with other replicas */
-function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undefined): SyncPlan {
+function planSync(job: SecretSyncJob, states: ReadonlyMap<string, TargetState> | undefined): SyncPlan {
   const desiredHash = hashTargetData(job.data);
   const tally = createTally(job);
   const changes: { namespace: string; does: 'update' | 'create' }[] = [];
@@ -237,16 +245,19 @@ export type SyncTelemetry = {
 };
 
 export type SecretSync = {
-  run(job: SyncJob): Promise<SyncResult>;
+  run(job: SecretSyncJob): Promise<SyncResult>;
   /** Predicts what `run` would do from cached state, without writing anything. */
-  plan(job: SyncJob): SyncPlan;
+  plan(job: SecretSyncJob): SyncPlan;
   forget(owner: string): void;
 };
 
 /** Copies the source's fields to every target of an IngressTLS, a few at a time. */
 export function createSecretSync(client: KubeClient, telemetry: SyncTelemetry, writers: number): SecretSync {
-  const statesByOwner = new Map<string, { retry: SyncJob['retry']; states: Map<string, TargetState> }>();
-  const findStates = ({ owner, retry }: SyncJob) => {
+  const statesByOwner = new Map<
+    string,
+    { retry: SecretSyncJob['retry']; states: Map<string, TargetState> }
+  >();
+  const findStates = ({ owner, retry }: SecretSyncJob) => {
     const entry = statesByOwner.get(owner);
     return entry?.retry === retry ? entry?.states : undefined;
   };
@@ -284,7 +295,7 @@ type DueTarget = { namespace: string; desiredHash: string; state: TargetState; t
 
 /** Returns the target if it needs a write now. Otherwise, adds it to the tally. */
 function findDueTarget(
-  job: SyncJob,
+  job: SecretSyncJob,
   { namespace, desiredHash, states, tally }: Omit<DueTarget, 'state'> & { states: Map<string, TargetState> },
 ): DueTarget | undefined {
   const otherOwner = job.findOtherOwner(namespace);
@@ -307,14 +318,14 @@ function findDueTarget(
 
 async function syncTarget(
   client: KubeClient,
-  job: SyncJob,
+  job: SecretSyncJob,
   telemetry: SyncTelemetry,
   target: DueTarget,
 ): Promise<void> {
   const { namespace, desiredHash, state, tally } = target;
   const { secretName, createIfMissing, data, owner } = job;
   const existing = job.targets.get(namespace);
-  const result = await writeTarget(client, {
+  const result = await writeTargetSecret(client, {
     namespace,
     secretName,
     data,
@@ -348,7 +359,7 @@ async function syncTarget(
     // Secret.
     for (const kind of existing === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
       if (isContested(state.contention[kind], Date.now())) continue;
-      const contention = recordRestore(state.contention[kind], Date.now());
+      const contention = recordOverwrittenSecretRestore(state.contention[kind], Date.now());
       state.contention[kind] = contention;
       const { backOffUntilMs } = contention;
       if (isContested(contention, Date.now()))

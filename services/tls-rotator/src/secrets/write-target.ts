@@ -12,7 +12,7 @@ import { isTrustedBy, sha256Hex } from '../rules/certificates.ts';
 import { type LeafCertificate, parseLeafCertificate } from '../rules/leaf-certificate.ts';
 
 /** The cached view of a Secret. It holds a hash instead of the data, so that no private key stays in memory. */
-export type TargetView = {
+export type CachedSecretSummary = {
   uid: string;
   resourceVersion: string;
   /** The hash of the Secret's base64 `tls.crt` and `tls.key`. */
@@ -53,7 +53,7 @@ function isCaMatching(crt: string, ca: string): boolean | undefined {
   return cachedMatch.isMatch;
 }
 
-export function toTargetView(secret: KubeSecret): TargetView {
+export function toCachedSecretSummary(secret: KubeSecret): CachedSecretSummary {
   const { metadata, immutable, type, data } = secret;
   return {
     uid: metadata.uid,
@@ -85,15 +85,15 @@ type WriteJob = {
   secretName: string;
   data: TargetData;
   /** The last known state of the Secret, or undefined if it does not exist. */
-  existing: TargetView | undefined;
+  existing: CachedSecretSummary | undefined;
   createIfMissing: boolean;
   /** The UID of the IngressTLS. */
   owner: string;
   /** Returns the reason, if any, that the existing Secret must not be overwritten. */
-  findKeepReason?(existing: TargetView | undefined): string | undefined;
+  findKeepReason?(existing: CachedSecretSummary | undefined): string | undefined;
 };
 
-export type WriteResult =
+export type TargetSecretWriteResult =
   | { outcome: 'unchanged' | 'missing' }
   | { outcome: 'updated' | 'created'; secret: KubeSecret }
   | { outcome: 'failed'; reason: string };
@@ -106,7 +106,7 @@ const MAX_ATTEMPTS = 4;
  * if the Secret has not changed since it was read. Problems specific to this Secret are returned, not thrown.
  * @throws ColonnadeError `unavailable`, `rate_limited` or `unauthorized` for problems with the API server
  */
-export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
+export async function writeTargetSecret(client: KubeClient, job: WriteJob): Promise<TargetSecretWriteResult> {
   const desiredHash = hashTargetData(job.data);
   let { existing } = job;
   for (let tries = 1; ; tries += 1) {
@@ -138,7 +138,7 @@ export async function writeTarget(client: KubeClient, job: WriteJob): Promise<Wr
 async function createSecret(
   client: KubeClient,
   { namespace, secretName, data, owner }: WriteJob,
-): Promise<WriteResult> {
+): Promise<TargetSecretWriteResult> {
   const body = {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -150,7 +150,11 @@ async function createSecret(
   return { outcome: 'created', secret };
 }
 
-async function patchSecret(client: KubeClient, job: WriteJob, existing: TargetView): Promise<WriteResult> {
+async function patchSecret(
+  client: KubeClient,
+  job: WriteJob,
+  existing: CachedSecretSummary,
+): Promise<TargetSecretWriteResult> {
   const body = { metadata: { resourceVersion: existing.resourceVersion }, data: job.data };
   const path = secretPath(job.namespace, job.secretName);
   const secret = await client.request<KubeSecret>('PATCH', path, { body, type: MERGE_PATCH });
@@ -160,10 +164,10 @@ async function patchSecret(client: KubeClient, job: WriteJob, existing: TargetVi
 async function fetchTargetView(
   client: KubeClient,
   { namespace, secretName }: WriteJob,
-): Promise<TargetView | undefined> {
+): Promise<CachedSecretSummary | undefined> {
   const path = secretPath(namespace, secretName);
   const secret = await client.request<KubeSecret>('GET', path).catch(undefinedIfNotFound);
-  return secret && toTargetView(secret);
+  return secret && toCachedSecretSummary(secret);
 }
 
 /**
@@ -178,7 +182,7 @@ export async function deleteOwnedSecret(
     secretName,
     existing,
     owner,
-  }: { namespace: string; secretName: string; existing: TargetView; owner: string },
+  }: { namespace: string; secretName: string; existing: CachedSecretSummary; owner: string },
 ): Promise<boolean> {
   if (existing.createdFor !== owner) return false;
   const preconditions = { uid: existing.uid, resourceVersion: existing.resourceVersion };

@@ -2,21 +2,24 @@ import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backof
 import type { KubeClient } from '../kube/client.ts';
 import { getRetryKey } from '../nodes/plan-node.ts';
 import type { IngressTls } from '../spec.ts';
-import type { ServedStatus } from '../status.ts';
-import { checkHosts, type HostCheck } from './hosts.ts';
+import type { ServedCertificateStatus } from '../status.ts';
+import { checkHosts, type HostCheckRequest } from './hosts.ts';
 
 /** Checks ingress hosts in the background, so that an unresponsive host never delays a Secret. */
 export type HostChecker = Disposable & {
   /**
    * Returns the last result for this source and spec, and the delay until the next check. Starts a check if one is due.
    */
-  poll(ingress: IngressTls, check: HostCheck): { served: ServedStatus | undefined; requeueMs: number };
+  poll(
+    ingress: IngressTls,
+    check: HostCheckRequest,
+  ): { served: ServedCertificateStatus | undefined; requeueMs: number };
   forget(uid: string): void;
 };
 
 type CheckState = {
   signature: string;
-  served?: ServedStatus;
+  served?: ServedCertificateStatus;
   dueAtMs: number;
   tries: number;
   stop: AbortController;
@@ -36,7 +39,7 @@ export function createHostChecker(
     states.get(uid)?.stop.abort();
     states.delete(uid);
   };
-  const run = async (name: string, check: HostCheck, state: CheckState) => {
+  const run = async (name: string, check: HostCheckRequest, state: CheckState) => {
     state.dueAtMs = Number.POSITIVE_INFINITY;
     const served = await checkHosts(client, check, state.stop.signal);
     if (state.stop.signal.aborted) return;

@@ -5,10 +5,10 @@ import type { KubeClient, KubeList, KubeObject } from '../kube/client.ts';
 import { sha256Hex } from '../rules/certificates.ts';
 import { coversHost, parseLeafCertificate } from '../rules/leaf-certificate.ts';
 import type { IngressTlsSpec } from '../spec.ts';
-import type { ServedHost, ServedStatus } from '../status.ts';
+import type { HostCertificateResult, ServedCertificateStatus } from '../status.ts';
 
 /** Selects the hosts whose Ingress uses the source Secret or a target Secret in `namespaces`. */
-export type HostCheck = { spec: IngressTlsSpec; namespaces: readonly string[]; expected: string };
+export type HostCheckRequest = { spec: IngressTlsSpec; namespaces: readonly string[]; expected: string };
 
 type Ingress = KubeObject & {
   spec?: {
@@ -28,14 +28,14 @@ const MAX_REPORTED_HOSTS = 100;
  */
 export async function checkHosts(
   client: KubeClient,
-  check: HostCheck,
+  check: HostCheckRequest,
   stop: AbortSignal,
-): Promise<ServedStatus> {
+): Promise<ServedCertificateStatus> {
   const {
     spec: { verify },
     expected,
   } = check;
-  const allHosts: ServedHost[] = verify.hosts.map((host) => ({
+  const allHosts: HostCertificateResult[] = verify.hosts.map((host) => ({
     namespace: '',
     host,
     address: verify.address ?? host,
@@ -80,9 +80,9 @@ export async function checkHosts(
 
 async function* listHosts(
   client: KubeClient,
-  { spec, namespaces }: HostCheck,
+  { spec, namespaces }: HostCheckRequest,
   signal: AbortSignal,
-): AsyncGenerator<ServedHost> {
+): AsyncGenerator<HostCertificateResult> {
   const { sourceSecretRef: source, secretName, verify } = spec;
   const secrets = new Set([
     `${source.namespace}/${source.name}`,
@@ -107,7 +107,7 @@ function listIngressHosts(
   { metadata, spec, status }: Ingress,
   secrets: ReadonlySet<string>,
   fixedAddress: string | undefined,
-): ServedHost[] {
+): HostCertificateResult[] {
   const { namespace = '' } = metadata;
   const ruleHosts = (spec?.rules ?? []).flatMap(({ host }) => host ?? []);
   const names = (spec?.tls ?? []).flatMap(({ secretName, hosts = ruleHosts }) =>
@@ -123,9 +123,9 @@ function listIngressHosts(
 
 /** Nothing is sent after the handshake, so the certificate need not be trusted. */
 async function handshake(
-  { host, address }: ServedHost,
+  { host, address }: HostCertificateResult,
   port: number,
-): Promise<Pick<ServedHost, 'fingerprint' | 'error'>> {
+): Promise<Pick<HostCertificateResult, 'fingerprint' | 'error'>> {
   if (address === '') return { error: 'the Ingress has no address in its status: set spec.verify.address' };
   const servername = isIP(host) === 0 ? host.replace('*', 'wildcard') : '';
   const socket = connect({ host: address, port, servername, rejectUnauthorized: false });

@@ -26,7 +26,7 @@ export function evaluateServed({ served, source }: IngressTlsStatus): ConditionV
  * Reports `Degraded` once a host has served the wrong certificate for longer than an ingress controller needs to
  * reload.
  */
-export function evaluateServedOverdue(
+export function evaluateWrongCertificateTimeout(
   before: IngressTlsStatus,
   served: ConditionVerdict,
   graceSeconds: number,

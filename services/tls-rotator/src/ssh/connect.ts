@@ -13,7 +13,7 @@ import {
   type SshResult,
   type SshTarget,
 } from './connection.ts';
-import { checkHostKey, hasOnlyAuthority, listPinnedKeyTypes } from './known-hosts.ts';
+import { checkHostKey, isTrustedOnlyByCa, listPinnedKeyTypes } from './known-hosts.ts';
 import { connectOpenSsh } from './openssh.ts';
 
 /** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED, from RFC 4254. */
@@ -39,7 +39,7 @@ export async function connectSsh(target: SshTarget): Promise<SshConnection> {
   const endpoint = `${host}:${port}`;
   const types = listPinnedKeyTypes(knownHosts, host, port);
   const serverHostKey = types.flatMap((type) => ALGORITHMS[type] ?? []);
-  if (hasOnlyAuthority(knownHosts, host, port)) return connectOpenSsh(target);
+  if (isTrustedOnlyByCa(knownHosts, host, port)) return connectOpenSsh(target);
   if (serverHostKey.length === 0) throw createUnpinnedError(target);
   const client = new Client();
   const { promise, resolve, reject } = Promise.withResolvers<void>();

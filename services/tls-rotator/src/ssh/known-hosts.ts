@@ -158,7 +158,7 @@ function checkUnderName(knownHosts: readonly KnownHost[], name: string, key: Buf
 }
 
 /** Whether a host is trusted only through a `@cert-authority` line. */
-export function hasOnlyAuthority(knownHosts: readonly KnownHost[], host: string, port: number): boolean {
+export function isTrustedOnlyByCa(knownHosts: readonly KnownHost[], host: string, port: number): boolean {
   const names = [toKnownHostsName(host, port), toKnownHostsName(host, DEFAULT_PORT)];
   const lines = knownHosts.filter((line) => names.some((name) => matchesHost(line.hosts, name)));
   return (

@@ -1,25 +1,25 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  buildMinionFacts,
+  buildMinionNameFacts,
   getInventoryGrains,
   limitRuleMemberships,
   listGrainPaths,
-  type MinionFacts,
+  type MinionNameFacts,
   matchesRule,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 import { formatReference } from '@colonnade/value/outline';
-import { mergeMinion } from '../merge-minion.ts';
+import { prepareMinionMerge } from '../merge-minion.ts';
 import type { FileEstate, FilePillar } from './estate.ts';
-import type { FleetMinion } from './fleet.ts';
+import type { MinionToRender } from './fleet.ts';
 import { buildInventory } from './grains.ts';
-import { type StoredPillar, toStoredPillar } from './stored-pillar.ts';
-import type { TestValueLookup } from './test-values.ts';
+import { type SimulatedStoredPillar, simulateStoredPillar } from './stored-pillar.ts';
+import type { TestSecretLookup } from './test-values.ts';
 import { fakeWholeSecret } from './whole-secret.ts';
 
 export type PillarCompiler = {
   /** @throws ColonnadeError `value_invalid` */
-  compile(minion: FleetMinion): { pillar: ValueObject; marked: string[]; collections: string[] };
+  compile(minion: MinionToRender): { pillar: ValueObject; marked: string[]; collections: string[] };
   /** The paths of the secrets that got a stand-in although their shape is unknown. */
   guessedPaths: { wholePillars: ReadonlySet<string>; fields: ReadonlySet<string> };
 };
@@ -27,18 +27,18 @@ export type PillarCompiler = {
 export function createPillarCompiler(
   { tree, rules, byScope }: FileEstate,
   envs: readonly string[],
-  getTestValue: TestValueLookup,
+  getTestValue: TestSecretLookup,
 ): PillarCompiler {
   const guessedPaths = { wholePillars: new Set<string>(), fields: new Set<string>() };
-  const cache = new Map<FilePillar, StoredPillar>();
+  const cache = new Map<FilePillar, SimulatedStoredPillar>();
 
-  function getStoredPillar(facts: MinionFacts, pillar: FilePillar): StoredPillar {
-    const stored = cache.get(pillar) ?? toStoredPillar(pillar, facts, getTestValue);
+  function getStoredPillar(facts: MinionNameFacts, pillar: FilePillar): SimulatedStoredPillar {
+    const stored = cache.get(pillar) ?? simulateStoredPillar(pillar, facts, getTestValue);
     if (!stored.isPerMinion && pillar.scope.kind !== 'minion') cache.set(pillar, stored);
     return stored;
   }
 
-  function compile({ master, id, explicitCollections, grains }: FleetMinion) {
+  function compile({ master, id, explicitCollections, grains }: MinionToRender) {
     const candidate = { master, id, facts: grains && rules.length > 0 ? buildInventory(grains) : undefined };
     const ruleCollections = rules
       .filter(({ rule }) => matchesRule(rule, candidate))
@@ -47,13 +47,15 @@ export function createPillarCompiler(
       ...limitRuleMemberships(explicitCollections, ruleCollections),
       ...explicitCollections,
     ];
-    const facts = buildMinionFacts(master, id);
-    const { keys, build } = mergeMinion({ master, id, collections }, envs, tree, (scope) =>
+    const facts = buildMinionNameFacts(master, id);
+    const { keys, build } = prepareMinionMerge({ master, id, collections }, envs, tree, (scope) =>
       (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar)),
     );
     const plaintexts = new Map<PillarRecord, Value>();
     for (const key of keys) {
-      for (const layer of (key.layers as readonly StoredPillar[]).filter(({ isSecret }) => isSecret)) {
+      for (const layer of (key.layers as readonly SimulatedStoredPillar[]).filter(
+        ({ isSecret }) => isSecret,
+      )) {
         const { plaintext } = layer;
         plaintexts.set(layer, plaintext === undefined ? fakeWholeSecret(layer, key, keys) : plaintext);
         if (plaintext === undefined) guessedPaths.wholePillars.add(formatReference(key.name));

@@ -4,21 +4,21 @@ import {
   type CollectionRule,
   ColonnadeError,
   collectionEnv,
-  type FileRecord,
+  createMergeStrategyLookup,
+  type EstateFileRecord,
   type FileScope,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
-  readMergeOptions,
 } from '@colonnade/contracts';
-import { type FileProblem, PARTIAL_FILE } from '@colonnade/estate-files';
+import { type FileProblem, PARTIAL_ESTATE_MARKER_FILE } from '@colonnade/estate-files';
 import {
   assertOutlineAllowed,
   assertValidOutline,
   type CollectionTree,
   createCollectionTree,
-  fillRecipeFacts,
-  readRecipe,
+  fillCertificateRecipeNames,
+  parseGenerateRecipe,
 } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import {
@@ -28,11 +28,11 @@ import {
   listMarkers,
   outlineToValue,
 } from '@colonnade/value/outline';
-import { refusalError } from '../../errors.ts';
+import { usageErrorWithoutHelp } from '../../errors.ts';
 import { readWorkingTree } from '../../files/folder.ts';
-import { checkFiles } from '../../files/send-files.ts';
+import { checkEstateFolder } from '../../files/send-files.ts';
 
-type FileRecordOfKind<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
+type FileRecordOfKind<K extends EstateFileRecord['kind']> = Extract<EstateFileRecord, { kind: K }>;
 export type FilePillar = FileRecordOfKind<'pillar'>;
 
 /** An estate's files, indexed for merging. If there are problems, the other fields must not be used. */
@@ -53,11 +53,11 @@ const OWNER = 'files';
 
 /** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate */
 export function readFileEstate(folder: string): FileEstate {
-  if (existsSync(path.join(folder, PARTIAL_FILE)))
-    throw refusalError(
+  if (existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
+    throw usageErrorWithoutHelp(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
-  const files = checkFiles(folder, readWorkingTree(folder));
+  const files = checkEstateFolder(folder, readWorkingTree(folder));
   const records = files.records.map(({ record }) => record);
   const collections = records
     .filter((record) => record.kind === 'collection')
@@ -91,7 +91,7 @@ export function toPillarenv(scope: FileScope): string {
 
 type Parents = ReadonlyMap<string, string | undefined>;
 
-function findRecordProblem(record: FileRecord, parents: Parents): string | undefined {
+function findRecordProblem(record: EstateFileRecord, parents: Parents): string | undefined {
   if (record.kind === 'pillar') return findPillarProblem(record);
   if (record.kind === 'collection') return findParentProblem(record, parents);
   const missing = record.kind === 'minion' ? record.collections.find((id) => !parents.has(id)) : undefined;
@@ -115,11 +115,11 @@ function findPillarProblem({ name, form, hidden }: FilePillar): string | undefin
     assertValidOutline(form);
     const isOutline = hidden || (outlineToValue(form) === undefined && getMarkerTag(form) !== '!secret');
     if (isOutline) assertOutlineAllowed({ tgtType: 'root', name });
-    if (name === MERGE_OPTIONS_PILLAR) readMergeOptions([form]);
+    if (name === MERGE_OPTIONS_PILLAR) createMergeStrategyLookup([form]);
     for (const foundMarker of listMarkers(form)) {
-      const recipe = foundMarker.tag === '!generate' ? readRecipe(foundMarker) : undefined;
+      const recipe = foundMarker.tag === '!generate' ? parseGenerateRecipe(foundMarker) : undefined;
       if (recipe?.type === 'certificate' && recipe.per === undefined) {
-        fillRecipeFacts(recipe, undefined);
+        fillCertificateRecipeNames(recipe, undefined);
         if (recipe.names === undefined)
           return `${describeFieldPath(foundMarker.path, name)}: a certificate needs names, or per: minion`;
       }

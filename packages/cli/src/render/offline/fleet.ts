@@ -2,20 +2,20 @@ import { type CollectionRule, type RuleCondition, zMasterId, zMinionId } from '@
 import { BASE_ENV, matchesRule } from '@colonnade/merge';
 import { compareCodePoints, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
-import { refusalError } from '../../errors.ts';
-import { formatNameList, formatSuggestion } from '../merge-failures.ts';
+import { usageErrorWithoutHelp } from '../../errors.ts';
+import { formatDidYouMean, formatNameList } from '../merge-failures.ts';
 import type { FileEstate } from './estate.ts';
 import type { GrainsByMinion } from './grains.ts';
 
 /** `explicitCollections` holds the explicit memberships, in order. */
-export type FleetMinion = {
+export type MinionToRender = {
   master: string;
   id: string;
   explicitCollections: readonly string[];
   grains: ValueObject | undefined;
 };
 
-export type FleetSelection = {
+export type RenderTargetOptions = {
   master: string | undefined;
   minion: readonly string[];
   collection: readonly string[];
@@ -23,7 +23,7 @@ export type FleetSelection = {
 };
 
 /** `warnings` describes what the files couldn't tell us, one sentence each. */
-export type Fleet = { master: string; minions: FleetMinion[]; warnings: string[] };
+export type RenderTargets = { master: string; minions: MinionToRender[]; warnings: string[] };
 
 /** Used if the files name no master, and no pillar depends on which one it is. */
 const DEFAULT_MASTER = 'salt';
@@ -33,11 +33,11 @@ const DEFAULT_MASTER = 'salt';
  * @param grains undefined without --grains
  * @throws ColonnadeError `misconfigured`
  */
-export function chooseFleet(
+export function chooseRenderTargets(
   estate: FileEstate,
   grains: GrainsByMinion | undefined,
-  selection: FleetSelection,
-): Fleet {
+  selection: RenderTargetOptions,
+): RenderTargets {
   const warnings: string[] = [];
   const masters = [...new Set(estate.minions.map(({ master }) => master))].sort();
   const master = selection.master ?? findMaster(estate, masters, selection.minion);
@@ -45,12 +45,12 @@ export function chooseFleet(
   const unknownMasterWarning =
     masters.length === 0 || masters.includes(master)
       ? undefined
-      : `The files have no minions for the master ${master}${formatSuggestion(master, masters)}`;
+      : `The files have no minions for the master ${master}${formatDidYouMean(master, masters)}`;
   if (unknownMasterWarning !== undefined) warnings.push(unknownMasterWarning);
   for (const id of selection.collection)
     if (!estate.collections.includes(id))
-      throw refusalError(
-        `--collection: no file defines the collection ${id}${formatSuggestion(id, estate.collections)}`,
+      throw usageErrorWithoutHelp(
+        `--collection: no file defines the collection ${id}${formatDidYouMean(id, estate.collections)}`,
       );
 
   const minionsWithFiles = new Map(
@@ -63,7 +63,7 @@ export function chooseFleet(
     ? [...new Set(selection.minion)]
     : knownIds.filter((id) => !returnedNoGrains(id));
   if (ids.length === 0)
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       unknownMasterWarning ?? 'The files name no minions. Name them with --minion or --grains.',
     );
   for (const id of ids) assertValidId(zMinionId, id, hasExplicitMinions ? '--minion' : '--grains');
@@ -78,8 +78,10 @@ export function chooseFleet(
     (minionId) => idsWithoutFiles.has(minionId) && !grains?.has(minionId),
   )) {
     if (/[*?]/u.test(id))
-      throw refusalError(`--minion takes an ID, not a pattern such as ${id}. Repeat it for each minion.`);
-    const hint = formatSuggestion(id, knownIds);
+      throw usageErrorWithoutHelp(
+        `--minion takes an ID, not a pattern such as ${id}. Repeat it for each minion.`,
+      );
+    const hint = formatDidYouMean(id, knownIds);
     if (selection.collection.length === 0 || hint !== '.')
       warnings.push(`The minion ${id} has no file, so it is rendered as a new minion${hint}`);
   }
@@ -121,7 +123,7 @@ function findMaster(
   );
   if (owner !== undefined && otherOwner === undefined) return owner;
   if (masters.length > 1)
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `The files have minions of several masters. Choose one with --master: ${masters.join(', ')}.`,
     );
   if (masters[0] !== undefined) return masters[0];
@@ -129,17 +131,17 @@ function findMaster(
     rules.some(({ rule }) => listRuleFields(rule).includes('master')) ||
     pillars.some(({ form }) => stringifyOrdered(form).includes('colonnade:master'));
   if (!dependsOnMaster) return DEFAULT_MASTER;
-  throw refusalError(
+  throw usageErrorWithoutHelp(
     "A rule or a reference depends on the master's ID, but the files name no master. Pass --master.",
   );
 }
 
 function assertValidId(schema: z.ZodType, id: string, option: string): void {
   const [issue] = schema.safeParse(id).error?.issues ?? [];
-  if (issue !== undefined) throw refusalError(`${option}: "${id}" is not valid: ${issue.message}`);
+  if (issue !== undefined) throw usageErrorWithoutHelp(`${option}: "${id}" is not valid: ${issue.message}`);
 }
 
-function listRuleWarnings({ rules }: FileEstate, minions: readonly FleetMinion[]): string[] {
+function listRuleWarnings({ rules }: FileEstate, minions: readonly MinionToRender[]): string[] {
   const minionsWithoutGrains = minions.filter(({ grains }) => grains === undefined);
   const inventoryRules = rules.filter(({ rule }) =>
     minionsWithoutGrains.some((minion) => needsInventory(rule, minion)),
@@ -164,7 +166,7 @@ function listRuleWarnings({ rules }: FileEstate, minions: readonly FleetMinion[]
 }
 
 /** If the ID and the master don't decide a rule, neither the rule nor its negation holds. */
-function needsInventory(rule: CollectionRule, { master, id }: FleetMinion): boolean {
+function needsInventory(rule: CollectionRule, { master, id }: MinionToRender): boolean {
   const candidate = { master, id, facts: undefined };
   return !matchesRule(rule, candidate) && !matchesRule({ not: rule }, candidate);
 }
@@ -176,8 +178,8 @@ function listEnvWarnings({ pillars }: FileEstate, selectedEnvs: readonly string[
   ];
   for (const id of selectedEnvs)
     if (!envs.includes(id))
-      throw refusalError(
-        `--env: the files have no pillars in the environment ${id}${formatSuggestion(id, envs)}`,
+      throw usageErrorWithoutHelp(
+        `--env: the files have no pillars in the environment ${id}${formatDidYouMean(id, envs)}`,
       );
   const omittedEnvs = envs.filter((id) => id !== BASE_ENV && !selectedEnvs.includes(id));
   if (omittedEnvs.length === 0) return [];

@@ -9,7 +9,7 @@ import {
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import { refusalError } from '../../errors.ts';
+import { usageErrorWithoutHelp } from '../../errors.ts';
 import { readTextFile } from '../../terminal/input.ts';
 
 /** Each minion's grains by ID, or undefined for a minion that returned an error instead. */
@@ -21,7 +21,7 @@ const GRAINS_ADVICE = `Save the output of: salt '*' grains.items --static --out=
 /** @throws ColonnadeError `misconfigured` | `too_large` */
 export async function readGrains(file: string): Promise<GrainsByMinion> {
   const invalidGrainsError = (reason: string) =>
-    refusalError(`${file === '-' ? 'Standard input' : file} ${reason}. ${GRAINS_ADVICE}`);
+    usageErrorWithoutHelp(`${file === '-' ? 'Standard input' : file} ${reason}. ${GRAINS_ADVICE}`);
   const text = await readTextFile(file, MAX_FILE_MIB);
   let saltOutput: Value;
   try {

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import type { FileProblem } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
-import { EXIT, refusalError } from '../../errors.ts';
+import { EXIT, usageErrorWithoutHelp } from '../../errors.ts';
 import type { Session } from '../../session.ts';
 import { createProgress } from '../../terminal/output.ts';
 import {
@@ -15,11 +15,11 @@ import type { RenderedMinion } from '../sls.ts';
 import { writePillarTree } from '../tree.ts';
 import { createPillarCompiler, type PillarCompiler } from './compile.ts';
 import { readFileEstate } from './estate.ts';
-import { chooseFleet, type Fleet, type FleetSelection } from './fleet.ts';
+import { chooseRenderTargets, type RenderTargetOptions, type RenderTargets } from './fleet.ts';
 import { readGrains } from './grains.ts';
-import { readTestValues } from './test-values.ts';
+import { readTestSecrets } from './test-values.ts';
 
-type Options = FleetSelection & {
+type Options = RenderTargetOptions & {
   out: string;
   grains: string | undefined;
   secrets: string | undefined;
@@ -38,7 +38,7 @@ export async function renderOffline(
   const relative = path.relative(folder, options.out);
   // A leading dot means a parent folder, or a hidden one that the estate's commands skip.
   if (!relative.startsWith('.') && !path.isAbsolute(relative))
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `--out must be outside ${folder}, because "plan" and "apply" refuse SLS files among an estate's files.`,
     );
   const printFindings = (findings: readonly FileProblem[]) => {
@@ -48,15 +48,15 @@ export async function renderOffline(
   const estate = readFileEstate(folder);
   if (estate.problems.length > 0) {
     printFindings(estate.problems);
-    throw refusalError(
+    throw usageErrorWithoutHelp(
       `Nothing was written, because the files have ${formatQuantity(estate.problems.length, 'error')}.`,
     );
   }
   printFindings(estate.notes);
   const grains = options.grains === undefined ? undefined : await readGrains(options.grains);
-  const fleet = chooseFleet(estate, grains, options);
+  const fleet = chooseRenderTargets(estate, grains, options);
   const getTestValue =
-    options.secrets === undefined ? () => undefined : await readTestValues(options.secrets, estate.pillars);
+    options.secrets === undefined ? () => undefined : await readTestSecrets(options.secrets, estate.pillars);
   for (const warning of fleet.warnings) out.note(`warning: ${warning}`);
 
   const compiler = createPillarCompiler(estate, options.env, getTestValue);
@@ -89,7 +89,7 @@ export async function renderOffline(
  * @throws ColonnadeError `value_invalid`
  */
 function* compileAll(
-  { master, minions }: Fleet,
+  { master, minions }: RenderTargets,
   { compile }: PillarCompiler,
   { listsCollections }: Options,
   note: (text: string) => void,

@@ -1,7 +1,12 @@
 import { hash } from 'node:crypto';
-import { ENC_MARKER, GENERATED_PARTS, joinOutline, type Recipe } from '@colonnade/contracts';
+import {
+  ENC_MARKER,
+  type GeneratedValueRecipe,
+  joinOutline,
+  RECIPE_OUTPUT_FIELDS,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { fillRecipeFacts, type MinionFacts, readRecipe } from '@colonnade/merge';
+import { fillCertificateRecipeNames, type MinionNameFacts, parseGenerateRecipe } from '@colonnade/merge';
 import { toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
   buildGenerateMarker,
@@ -17,10 +22,10 @@ import {
 } from '@colonnade/value/outline';
 import { type FilePillar, toPillarenv } from './estate.ts';
 import { fakeCertificate, fakePassword, fakeSshKey } from './stand-ins.ts';
-import type { TestValueLookup } from './test-values.ts';
+import type { TestSecretLookup } from './test-values.ts';
 
 /** A pillar as the merger would read it from the store, along with what crypto-kms would decrypt. */
-export type StoredPillar = PillarRecord & {
+export type SimulatedStoredPillar = PillarRecord & {
   /** Undefined for a whole secret without a test value, whose stand-in depends on the minion's other pillars. */
   plaintext: Value | undefined;
   /** The paths of the secret fields that are strings only because their real type is unknown. */
@@ -32,14 +37,14 @@ export type StoredPillar = PillarRecord & {
 const ENCRYPTED = toOrderedObject([[ENC_MARKER, null]]);
 
 /** Converts a pillar from its file form, with a test value or a stand-in for each secret. */
-export function toStoredPillar(
+export function simulateStoredPillar(
   { scope, name, form, hidden }: FilePillar,
-  facts: MinionFacts,
-  getTestValue: TestValueLookup,
-): StoredPillar {
+  facts: MinionNameFacts,
+  getTestValue: TestSecretLookup,
+): SimulatedStoredPillar {
   const pillarenv = toPillarenv(scope);
   const pid = `${pillarenv} ${name}`;
-  const stored: StoredPillar = {
+  const stored: SimulatedStoredPillar = {
     pid,
     name,
     pillarenv,
@@ -72,12 +77,13 @@ export function toStoredPillar(
     return createMarker('!sealed', id);
   };
   const generate = (foundMarker: FoundMarker): ValueObject => {
-    const recipe = readRecipe(foundMarker);
+    const recipe = parseGenerateRecipe(foundMarker);
     const isPerMinion = recipe.per === 'minion';
     stored.isPerMinion ||= isPerMinion;
     const seed = `${getSeed(foundMarker.path)}${isPerMinion ? ` ${facts.master}/${facts.minion}` : ''}`;
-    const standIn = fakeGenerated(fillRecipeFacts(recipe, facts), seed, facts);
-    const secrecy: Record<string, string> = GENERATED_PARTS[recipe.type as keyof typeof GENERATED_PARTS];
+    const standIn = fakeGenerated(fillCertificateRecipeNames(recipe, facts), seed, facts);
+    const secrecy: Record<string, string> =
+      RECIPE_OUTPUT_FIELDS[recipe.type as keyof typeof RECIPE_OUTPUT_FIELDS];
     const buildValue = (path: readonly PathStep[]): Value => {
       if (typeof standIn === 'string') return seal(path, getTestValue(name, path) ?? standIn);
       return toOrderedObject(
@@ -110,9 +116,9 @@ export function toStoredPillar(
 }
 
 function fakeGenerated(
-  recipe: Recipe,
+  recipe: GeneratedValueRecipe,
   seed: string,
-  { minion }: MinionFacts,
+  { minion }: MinionNameFacts,
 ): string | Record<string, string> {
   if (recipe.type === 'password') return fakePassword(seed, recipe.length);
   if (recipe.type === 'ssh-key') return fakeSshKey(seed);

@@ -1,4 +1,4 @@
-import { GENERATED_PARTS } from '@colonnade/contracts';
+import { RECIPE_OUTPUT_FIELDS } from '@colonnade/contracts';
 import {
   isMapping,
   orderedEntries,
@@ -24,37 +24,44 @@ import {
   setField,
   valueToOutline,
 } from '@colonnade/value/outline';
-import { refusalError } from '../../errors.ts';
+import { usageErrorWithoutHelp } from '../../errors.ts';
 import { readTaggedDocument, readTextFile } from '../../terminal/input.ts';
-import { formatNameList, formatSuggestion } from '../merge-failures.ts';
+import { formatDidYouMean, formatNameList } from '../merge-failures.ts';
 import type { FilePillar } from './estate.ts';
 
 /** Looks up the value from --secrets for a path in a pillar, as an outline. */
-export type TestValueLookup = (name: string, path: readonly PathStep[]) => Value | undefined;
+export type TestSecretLookup = (name: string, path: readonly PathStep[]) => Value | undefined;
 
 /**
  * Reads the file for --secrets. Its keys are paths, and a nested mapping continues the path.
  * @throws ColonnadeError `misconfigured` if a path is not that of a secret | `value_invalid`
  */
-export async function readTestValues(file: string, pillars: readonly FilePillar[]): Promise<TestValueLookup> {
+export async function readTestSecrets(
+  file: string,
+  pillars: readonly FilePillar[],
+): Promise<TestSecretLookup> {
   const { value, isOutline } = await readTaggedDocument(file, await readTextFile(file));
   const document = (isOutline ? value : valueToOutline(value)) ?? toOrderedObject([]);
   if (!isMapping(document) || isMarker(document))
-    throw refusalError(`${file} must be a mapping of paths to values, such as "postgres:password: test".`);
+    throw usageErrorWithoutHelp(
+      `${file} must be a mapping of paths to values, such as "postgres:password: test".`,
+    );
   const byName = new Map<string, Value>();
   for (const [key, rawValue] of orderedEntries(document)) {
     const path = String(decodeOutlineKey(key));
     const field = mapMarkers(rawValue, ({ tag, marker }) => {
       if (tag === '!secret') return getMarkerContent(marker);
       if (isScalarTag(tag)) return marker;
-      throw refusalError(`${file}: ${path} has the tag ${tag}, but test values must be written out.`);
+      throw usageErrorWithoutHelp(
+        `${file}: ${path} has the tag ${tag}, but test values must be written out.`,
+      );
     });
     try {
       const { name, keys } = parseReference(path);
       byName.set(name, setField(byName.get(name) ?? toOrderedObject([]), keys, field));
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
-      throw refusalError(`${file}: ${path} cannot be set: ${error.message}.`);
+      throw usageErrorWithoutHelp(`${file}: ${path} cannot be set: ${error.message}.`);
     }
   }
   const secretPaths = new Set(pillars.flatMap(listSecretPaths));
@@ -63,11 +70,11 @@ export async function readTestValues(file: string, pillars: readonly FilePillar[
     if (strayPath === undefined) continue;
     const nestedPaths = [...secretPaths].filter((secretPath) => secretPath.startsWith(`${strayPath}:`));
     if (nestedPaths.length > 0)
-      throw refusalError(
+      throw usageErrorWithoutHelp(
         `${file}: ${strayPath} is not a single secret. Set those inside it: ${formatNameList(nestedPaths)}.`,
       );
-    throw refusalError(
-      `${file}: the estate's files have no secret at ${strayPath}${formatSuggestion(strayPath, [...secretPaths])}`,
+    throw usageErrorWithoutHelp(
+      `${file}: the estate's files have no secret at ${strayPath}${formatDidYouMean(strayPath, [...secretPaths])}`,
     );
   }
   return (name, path) => {
@@ -89,7 +96,7 @@ function listSecretPaths({ name, form }: FilePillar): string[] {
     if (tag === '!secret' || tag === '!sealed') return formatReference(name, path);
     if (tag !== '!generate') return [];
     const { type, previous } = getRecipe(marker);
-    const parts = GENERATED_PARTS[type as keyof typeof GENERATED_PARTS];
+    const parts = RECIPE_OUTPUT_FIELDS[type as keyof typeof RECIPE_OUTPUT_FIELDS];
     const versionPaths = previous === true ? [['current'], ['previous']] : [[]];
     const partPaths = parts === undefined ? [[]] : Object.keys(parts).map((part) => [part]);
     return versionPaths.flatMap((versionPath) =>

@@ -1,6 +1,6 @@
 import { isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { LayeredKey } from '@colonnade/merge';
+import type { LayeredPillarKey } from '@colonnade/merge';
 import { isMapping, toOrderedObject, type Value } from '@colonnade/value';
 import {
   decodeOutlineKey,
@@ -25,8 +25,8 @@ import { fakePassword } from './stand-ins.ts';
  */
 export function fakeWholeSecret(
   secret: PillarRecord,
-  { name, strategy, layers }: LayeredKey,
-  keys: readonly LayeredKey[],
+  { name, strategy, layers }: LayeredPillarKey,
+  keys: readonly LayeredPillarKey[],
 ): Value {
   const otherLayers = layers
     .filter((layer) => !isWholeSecret(layer))

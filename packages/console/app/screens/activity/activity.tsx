@@ -3,10 +3,10 @@ import { latestClock } from '../../api/change-stream.ts';
 import { canReadEstate } from '../../api/client.ts';
 import { refreshScreen, useLoad, usePages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
-import { Button, Chip, UpdatesButton } from '../../components/controls.tsx';
+import { Button, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { Tabs } from '../../components/tabs.tsx';
-import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
+import { formatDate, fromDateTimeLocalInput, toDateTimeLocalInput } from '../../lib/format.ts';
 import { route, setQuery } from '../../lib/router.ts';
 import { type EntryFilter, readActivityEntries } from './entries.ts';
 import type { ActivityEntry } from './entry.ts';
@@ -31,7 +31,7 @@ const AUDIT_VIEWS = {
 };
 
 /** The Activity screen. New entries appear only when the user asks for them. */
-export function Activity() {
+export function ActivityScreen() {
   const { show, user, name, cluster, since, until } = route.value.query;
   const filter = { show, user, name, cluster, since, until };
   const loaded = usePages(
@@ -63,12 +63,14 @@ export function Activity() {
           </button>
         )}
         <Tabs label="Kinds of activity" current={show}>
-          <Chip label={hasGlobalPermission('audit:read') ? 'Notable' : 'Changes'} />
+          <ViewFilterChip label={hasGlobalPermission('audit:read') ? 'Notable' : 'Changes'} />
           {hasGlobalPermission('audit:read') &&
-            Object.entries(AUDIT_VIEWS).map(([id, label]) => <Chip key={id} id={id} label={label} />)}
-          <Chip id="deleted" label="Deleted pillars" />
-          {canReadEstate() && <Chip id="hooks" label="Hooks" />}
-          {canReadEstate() && <Chip id="generations" label="Generations" />}
+            Object.entries(AUDIT_VIEWS).map(([id, label]) => (
+              <ViewFilterChip key={id} id={id} label={label} />
+            ))}
+          <ViewFilterChip id="deleted" label="Deleted pillars" />
+          {canReadEstate() && <ViewFilterChip id="hooks" label="Hooks" />}
+          {canReadEstate() && <ViewFilterChip id="generations" label="Generations" />}
         </Tabs>
       </div>
       <div class="stream">
@@ -80,7 +82,7 @@ export function Activity() {
             )}
           </Await>
         </div>
-        <UpdatesButton text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
+        <ShowUpdatesButton text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
       </div>
     </div>
   );
@@ -135,8 +137,8 @@ function Filters(filter: EntryFilter) {
       <input
         type="datetime-local"
         class={filter[field] ? undefined : 'blank'}
-        defaultValue={toLocalInput(filter[field])}
-        onChange={({ currentTarget }) => setQuery({ [field]: fromLocalInput(currentTarget.value) })}
+        defaultValue={toDateTimeLocalInput(filter[field])}
+        onChange={({ currentTarget }) => setQuery({ [field]: fromDateTimeLocalInput(currentTarget.value) })}
       />
     </label>
   );

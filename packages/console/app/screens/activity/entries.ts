@@ -1,17 +1,17 @@
 import { describeAuditAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
-import { isGeneratedName } from '@colonnade/value/outline';
-import { callApi, hasStatus, type ListItem } from '../../api/client.ts';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
+import { callApi, isApiErrorWithStatus, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
-import { ignoreNotFound, proposalAffects } from '../../api/safeguards.ts';
+import { ignoreNotFound, proposalAffectsTarget } from '../../api/safeguards.ts';
 import { DAY_MS, formatCount, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { linkToView } from '../system/views.ts';
 import type { ActivityEntry } from './entry.ts';
-import { groupGeneratedEntries } from './generated.ts';
+import { collapseGeneratedValueEntries } from './generated.ts';
 import { getLastWriteVerb } from './wording.ts';
 
 const ENTRY_PAGE_SIZE = '50';
@@ -54,7 +54,9 @@ export async function readActivityEntries(
     callApi('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
   // During an upgrade, an older process rejects the parameters that it doesn't know.
   const retryWith = (extraQuery: { notes?: 'show' }) => (error: unknown) =>
-    hasStatus(error, 400) || hasStatus(error, 422) ? fetchAudit(extraQuery) : Promise.reject(error);
+    isApiErrorWithStatus(error, 400) || isApiErrorWithStatus(error, 422)
+      ? fetchAudit(extraQuery)
+      : Promise.reject(error);
   const auditPage = await fetchAudit({ notes: 'show', routine: show === 'all' ? undefined : 'omit' })
     .catch(retryWith({ notes: 'show' }))
     .catch(retryWith({}));
@@ -154,13 +156,13 @@ async function readPillarEntries(
       .map((pillar) => ({
         ...fromPillar(pillar),
         mightBeEmergency: emergencies.some((proposal) =>
-          proposalAffects(proposal, pillar.pillarenv, pillar.name),
+          proposalAffectsTarget(proposal, pillar.pillarenv, pillar.name),
         ),
       })),
     ...(deleted?.items.filter(matchesFilter) ?? []),
   ];
   items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
-  return { items: name ? items : groupGeneratedEntries(items, pillars), next_cursor: null };
+  return { items: name ? items : collapseGeneratedValueEntries(items, pillars), next_cursor: null };
 }
 
 /** Reads the latest emergencies. An older pillar-api has no proposals. */
@@ -177,7 +179,7 @@ function searchPillars(
   return readPages(async (cursor) => {
     const body = { ...filter, cursor, limit: BigInt(PAGE_SIZE) };
     const page = await callApi('POST /pillars/search', { body, signal });
-    ordinaryCount += page.items.filter(({ name }) => !isGeneratedName(name)).length;
+    ordinaryCount += page.items.filter(({ name }) => !isGeneratedPillarName(name)).length;
     return ordinaryCount < MAX_PILLARS ? page : { ...page, next_cursor: null };
   }, MAX_PILLARS_WITH_GENERATED);
 }

@@ -6,14 +6,14 @@ import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
 import { Time } from '../../components/controls.tsx';
 import { EmergencyLabel } from '../../components/emergency-label.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { describeOtherValue } from '../../lib/changes.ts';
+import { describeRelativeToShownValue } from '../../lib/changes.ts';
 import { formatDateTime, formatTimeOfDay } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
 import type { ActivityEntry } from './entry.ts';
 import { GenerationMinions } from './generation-minions.tsx';
-import { describeEntry, maskSealed } from './wording.ts';
+import { describeEntry, maskSealedFieldIds } from './wording.ts';
 
 /** A version matches an audit record if the same user wrote it at most this long before the record. */
 const SAME_REQUEST_MS = 5000;
@@ -65,8 +65,12 @@ export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValue
       <span class="value mono">
         {version && version.op !== 'move' && (
           <>
-            <span>{maskSealed(formatShortValue(version))}</span>
-            {before && <small class="was">{maskSealed(describeOtherValue(version, 'was', before))}</small>}
+            <span>{maskSealedFieldIds(formatShortValue(version))}</span>
+            {before && (
+              <small class="was">
+                {maskSealedFieldIds(describeRelativeToShownValue(version, 'was', before))}
+              </small>
+            )}
           </>
         )}
       </span>

@@ -2,7 +2,7 @@ import type { PillarView } from '@colonnade/contracts';
 import {
   formatReference,
   getGeneratedPillarName,
-  isGeneratedName,
+  isGeneratedPillarName,
   listMarkers,
 } from '@colonnade/value/outline';
 import { formatCount } from '../../lib/format.ts';
@@ -15,13 +15,13 @@ import type { ActivityEntry } from './entry.ts';
  * the ID of the newest, so that polling recognizes it.
  * @param pillars the changed pillars. If the recipe is among them, the entry names it
  */
-export function groupGeneratedEntries(
+export function collapseGeneratedValueEntries(
   entries: readonly ActivityEntry[],
   pillars: readonly PillarView[],
 ): ActivityEntry[] {
   const recipes = new Map(pillars.flatMap(listPerMinionRecipes));
   const groups = Map.groupBy(entries, (entry) =>
-    isGeneratedName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.action]) : entry,
+    isGeneratedPillarName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.action]) : entry,
   );
   return [...groups.values()].flatMap((group) => {
     const [newest] = group;
@@ -39,7 +39,7 @@ export function groupGeneratedEntries(
 
 /** Returns a pillar's `per: minion` recipes, each with the name that its values are stored under. */
 function listPerMinionRecipes({ pid, name, pillarenv, outline = null }: PillarView) {
-  if (isGeneratedName(name)) return [];
+  if (isGeneratedPillarName(name)) return [];
   return listMarkers(outline).flatMap(({ tag, marker, path }) => {
     const storedName = tag === '!generate' ? getGeneratedPillarName(marker) : undefined;
     if (storedName === undefined) return [];

@@ -35,6 +35,6 @@ export function describeEntry(
 }
 
 /** Replaces the IDs of secret fields, so that every secret in the feed looks the same. */
-export function maskSealed(text: string): string {
+export function maskSealedFieldIds(text: string): string {
   return text.replaceAll(/!sealed [\da-f]+/gu, MASK);
 }

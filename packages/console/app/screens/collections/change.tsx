@@ -1,7 +1,7 @@
 import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { canReadEstate } from '../../api/client.ts';
-import { type Collection, type CollectionFields, updateCollection } from '../../api/fleet.ts';
+import { type Collection, type EditableCollectionFields, updateCollection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
@@ -9,32 +9,35 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
-import { findNameProblem } from './create.tsx';
+import { findInvisibleCharacterProblem } from './create.tsx';
 import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
-import { dryRunMove, ReferenceCheck } from './references.tsx';
+import { BrokenReferenceCheckNotice, checkMoveForBrokenReferences } from './references.tsx';
 import { type CollectionsById, getPathFromRoot } from './tree.ts';
 
 type Props = { tree: CollectionsById; collection: Collection; onClose: () => void };
 
 /** Changes a collection's display name or parent. */
-export function ChangeCollection({ tree, collection, onClose }: Props) {
+export function EditCollectionDialog({ tree, collection, onClose }: Props) {
   // Track only the fields that the user edited, so that the others follow a newer version.
-  const [draft, setDraft] = useState<Partial<CollectionFields>>({});
+  const [draft, setDraft] = useState<Partial<EditableCollectionFields>>({});
   const { name, parent_id: parent } = { ...collection, ...draft };
   const parents = useMemo(() => listPossibleParents(tree, collection), [tree, collection]);
   const isMoved = parent !== collection.parent_id;
   const dryRun = useLoad(
-    (signal) => (isMoved && canReadEstate() ? dryRunMove(tree, collection.id, parent, signal) : undefined),
+    (signal) =>
+      isMoved && canReadEstate()
+        ? checkMoveForBrokenReferences(tree, collection.id, parent, signal)
+        : undefined,
     [isMoved, parent],
   );
   const isHeld = useIsHeldByProtection([collection.id, parent ?? []].flat()) && isMoved;
   const isRenamed = name !== collection.name;
-  const problem = isRenamed ? findNameProblem(name) : undefined;
+  const problem = isRenamed ? findInvisibleCharacterProblem(name) : undefined;
   const isReady = name.trim() !== '' && problem === undefined && (isMoved ? !dryRun.isStale : isRenamed);
   const displayId = formatName(collection.id);
   const save = async (reason: string) => {
     // Send the parent only if it changed, because sending it at all requires permission on the parent.
-    const pickFields = (source: CollectionFields) => ({
+    const pickFields = (source: EditableCollectionFields) => ({
       name: source.name,
       parent_id: isMoved ? source.parent_id : undefined,
     });
@@ -80,7 +83,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
             to={getPathFromRoot(tree, parent)}
           />
         )}
-        {isMoved && <ReferenceCheck dryRun={dryRun} />}
+        {isMoved && <BrokenReferenceCheckNotice dryRun={dryRun} />}
       </ConfirmForm>
     </Modal>
   );

@@ -9,12 +9,12 @@ import {
   readCollections,
 } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
-import { List } from '../../components/list.tsx';
-import { AccessDenied, Await, describeRoles, EmptyState } from '../../components/states.tsx';
+import { VirtualList } from '../../components/list.tsx';
+import { AccessDenied, Await, describeCurrentUserRoles, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
 import { useMinionCounts } from '../minions/minions.tsx';
-import { CreateCollection, canCreateCollection } from './create.tsx';
+import { CreateCollectionDialog, canCreateCollection } from './create.tsx';
 import { CollectionDetail } from './detail.tsx';
 import { type CollectionRow, type CollectionsById, flattenTree } from './tree.ts';
 
@@ -22,7 +22,7 @@ import { type CollectionRow, type CollectionsById, flattenTree } from './tree.ts
  * Shows the collection tree, with the pillars and members of the selected collection. Without an ID, the first row is
  * selected.
  */
-export function Collections({ id }: { id: string | undefined }) {
+export function CollectionsScreen({ id }: { id: string | undefined }) {
   const loaded = useLoad(async (signal) => {
     const tree: CollectionsById = new Map(
       (await readCollections(signal)).map((collection) => [collection.id, collection]),
@@ -59,7 +59,7 @@ export function Collections({ id }: { id: string | undefined }) {
         <Await loaded={loaded} subject="the collections">
           {() =>
             rows.length > 0 && (
-              <List
+              <VirtualList
                 label="Collections"
                 phoneRowHeight="oneLine"
                 rows={rows}
@@ -67,7 +67,7 @@ export function Collections({ id }: { id: string | undefined }) {
                 selection={{ index, set: open }}
               >
                 {(row) => <CollectionLine {...row} count={getMinionCount(row)} />}
-              </List>
+              </VirtualList>
             )
           }
         </Await>
@@ -82,7 +82,7 @@ export function Collections({ id }: { id: string | undefined }) {
       )}
       {tree && !selectedRow && !loaded.isStale && <MissingCollection id={id} />}
       {tree && isCreating && (
-        <CreateCollection
+        <CreateCollectionDialog
           tree={tree}
           initialParent={selectedRow?.collection?.id}
           onClose={() => setCreating(false)}
@@ -109,7 +109,7 @@ function MissingCollection({ id }: { id: string | undefined }) {
     if (!coversSome) return <AccessDenied subject="collections" />;
     return (
       <EmptyState title="Your role does not cover any existing collection">
-        <p>{describeRoles()}.</p>
+        <p>{describeCurrentUserRoles()}.</p>
       </EmptyState>
     );
   }

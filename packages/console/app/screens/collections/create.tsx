@@ -25,7 +25,7 @@ function canCreateAtTopLevel(tree: CollectionsById): boolean {
 type Props = { tree: CollectionsById; initialParent: string | undefined; onClose: () => void };
 
 /** Creates a collection and opens it. */
-export function CreateCollection({ tree, initialParent, onClose }: Props) {
+export function CreateCollectionDialog({ tree, initialParent, onClose }: Props) {
   const parents = useMemo(
     () => [...(canCreateAtTopLevel(tree) ? [null] : []), ...listAllowedParents(tree)],
     [tree],
@@ -36,7 +36,7 @@ export function CreateCollection({ tree, initialParent, onClose }: Props) {
     parents.find((candidate) => candidate === initialParent) ?? parents[0] ?? null,
   );
   const id = idInput.trim();
-  const problem = (id && findIdProblem(tree, id, parent)) || findNameProblem(name);
+  const problem = (id && findIdProblem(tree, id, parent)) || findInvisibleCharacterProblem(name);
   const save = async (reason: string) => {
     const created = await createCollection({ id, name: name.trim() || id, parent_id: parent }, reason);
     showToast(`The collection ${formatName(id)} was created.`, async () => {
@@ -72,7 +72,7 @@ export function CreateCollection({ tree, initialParent, onClose }: Props) {
   );
 }
 
-export function findNameProblem(input: string): string | undefined {
+export function findInvisibleCharacterProblem(input: string): string | undefined {
   const name = input.trim();
   return formatName(name) === name ? undefined : `This name has an invisible character: ${formatName(name)}`;
 }

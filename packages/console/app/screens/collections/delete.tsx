@@ -3,7 +3,7 @@ import { callApi } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
-import { Modal, Notice } from '../../components/modal.tsx';
+import { Modal, ReadOnlyDialogBody } from '../../components/modal.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
@@ -17,7 +17,7 @@ type Props = { tree: CollectionsById; collection: Collection; onClose: () => voi
 type DeletionBlocker = { label: string; names: string[]; remedy: string };
 
 /** Deletes a collection, or explains what prevents that. The user's role must cover minions. */
-export function DeleteCollection({ tree, collection, onClose }: Props) {
+export function DeleteCollectionDialog({ tree, collection, onClose }: Props) {
   const { id, parent_id: parent } = collection;
   const { data: blockers, error } = useLoad((signal) => findBlockers(tree, id, signal), [tree]);
   const remove = async (reason: string) => {
@@ -37,7 +37,7 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
           <p>Its membership rule and schemas are deleted too. This cannot be undone.</p>
         </ConfirmForm>
       ) : (
-        <Notice title={`${formatName(id)} cannot be deleted yet`} onClose={onClose}>
+        <ReadOnlyDialogBody title={`${formatName(id)} cannot be deleted yet`} onClose={onClose}>
           {blockers?.map(({ label, names, remedy }) => (
             <p key={label} class="alarm" role="alert">
               <b>It still has {label}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(formatName).join(', ')}
@@ -45,7 +45,7 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
             </p>
           ))}
           <ActionError error={error} />
-        </Notice>
+        </ReadOnlyDialogBody>
       )}
     </Modal>
   );

@@ -4,14 +4,14 @@ import { useState } from 'preact/hooks';
 import type { Collection } from '../../api/fleet.ts';
 import { hasCollectionPermission, hasGlobalPermission, hasMinionPermission } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
-import { Safeguards } from '../../components/safeguards.tsx';
+import { SafeguardsSummary } from '../../components/safeguards.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
-import { ChangeCollection } from './change.tsx';
-import { DeleteCollection } from './delete.tsx';
+import { EditCollectionDialog } from './change.tsx';
+import { DeleteCollectionDialog } from './delete.tsx';
 import { Members } from './members.tsx';
 import { CollectionPillars } from './pillars.tsx';
-import { EditRule } from './rule-dialog.tsx';
+import { MembershipRuleDialog } from './rule-dialog.tsx';
 import { describeRule } from './rules.ts';
 import { ScopeRestore } from './scope-restore.tsx';
 import type { CollectionsById } from './tree.ts';
@@ -64,7 +64,7 @@ export function CollectionDetail({ tree, collection, count }: Props) {
           </p>
         )}
         {rule !== undefined && <p class="rule">Members by rule: {describeRule(rule as CollectionRule)}</p>}
-        <Safeguards key={pillarenv} pillarenv={pillarenv} />
+        <SafeguardsSummary key={pillarenv} pillarenv={pillarenv} />
         {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
       </div>
       <div class="duo">
@@ -86,9 +86,9 @@ function Actions({ tree, collection }: { tree: CollectionsById; collection: Coll
         <Button onClick={() => setDialog('rule')}>Membership rule…</Button>
       )}
       {hasMinionPermission('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
-      {dialog === 'change' && <ChangeCollection {...props} />}
-      {dialog === 'rule' && <EditRule {...props} />}
-      {dialog === 'delete' && <DeleteCollection {...props} />}
+      {dialog === 'change' && <EditCollectionDialog {...props} />}
+      {dialog === 'rule' && <MembershipRuleDialog {...props} />}
+      {dialog === 'delete' && <DeleteCollectionDialog {...props} />}
     </>
   );
 }

@@ -6,7 +6,7 @@ import { useLoad } from '../../api/load.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Modal } from '../../components/modal.tsx';
-import { Picker } from '../../components/picker.tsx';
+import { SearchPicker } from '../../components/picker.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { MembershipPreviewList, useMembershipPreview } from '../minions/membership-preview.tsx';
 import { readMinion, saveMembershipsWithUndo } from '../minions/memberships.tsx';
@@ -33,7 +33,7 @@ export type MemberAction = keyof typeof LABELS;
 type Props = { collection: string; action: MemberAction; onClose: () => void };
 
 /** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
-export function ChangeMember({ collection, action, onClose }: Props) {
+export function AddOrRemoveMemberDialog({ collection, action, onClose }: Props) {
   const labels = LABELS[action];
   const [text, setText] = useState('');
   const [picked, setPicked] = useState<Minion>();
@@ -72,7 +72,7 @@ export function ChangeMember({ collection, action, onClose }: Props) {
         onConfirm={isPossible && preview.isSettled ? (reason) => save(minion, reason) : undefined}
         onCancel={onClose}
       >
-        <Picker
+        <SearchPicker
           label="Minion"
           isInitiallyOpen
           text={text}

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { hasCollectionPermission, hasMinionPermission } from '../../api/permissions.ts';
 import { Button, FilterInput } from '../../components/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
-import { ChangeMember, type MemberAction } from './member-dialog.tsx';
+import { AddOrRemoveMemberDialog, type MemberAction } from './member-dialog.tsx';
 
 /** Lists the direct members of a collection, or all minions if no collection is given. */
 export function Members({ collection }: { collection: string | undefined }) {
@@ -32,7 +32,11 @@ export function Members({ collection }: { collection: string | undefined }) {
         <p class="none">Your role does not cover minions, so they are not listed.</p>
       )}
       {collection && action && (
-        <ChangeMember collection={collection} action={action} onClose={() => setAction(undefined)} />
+        <AddOrRemoveMemberDialog
+          collection={collection}
+          action={action}
+          onClose={() => setAction(undefined)}
+        />
       )}
     </section>
   );

@@ -2,12 +2,12 @@ import { useMemo } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { hasPermissionOn } from '../../api/permissions.ts';
-import { KeyName } from '../../components/controls.tsx';
-import { List } from '../../components/list.tsx';
+import { PillarNameLabel } from '../../components/controls.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
-import { Await, describeRoles } from '../../components/states.tsx';
+import { Await, describeCurrentUserRoles } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { toPolicyDefinition } from '../../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
 import { formatShortValue } from '../../lib/values.ts';
 
@@ -27,7 +27,7 @@ export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: s
   const { plain = [], policies } = useMemo(
     () =>
       Object.groupBy(loaded.data ?? [], (pillar) =>
-        toPolicyDefinition(pillar.name, pillar) ? 'policies' : 'plain',
+        toPolicyDefinitionSummary(pillar.name, pillar) ? 'policies' : 'plain',
       ),
     [loaded.data],
   );
@@ -51,7 +51,9 @@ export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: s
         </h3>
         <NewPillarButton pillarenv={pillarenv} />
       </header>
-      {!coversAll && <p class="partial">Your role does not cover all pillars here. {describeRoles()}.</p>}
+      {!coversAll && (
+        <p class="partial">Your role does not cover all pillars here. {describeCurrentUserRoles()}.</p>
+      )}
       <Await loaded={loaded} subject="the pillars">
         {() =>
           plain.length > 0 ? (
@@ -67,13 +69,13 @@ export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: s
 
 function PillarList({ label, pillars }: { label: string; pillars: ListItem<'GET /pillars/for-target'>[] }) {
   return (
-    <List label={label} rows={pillars} onOpen={({ pid }) => navigate(linkTo(['pillars', pid]))}>
+    <VirtualList label={label} rows={pillars} onOpen={({ pid }) => navigate(linkTo(['pillars', pid]))}>
       {(pillar) => {
-        const definition = toPolicyDefinition(pillar.name, pillar);
+        const definition = toPolicyDefinitionSummary(pillar.name, pillar);
         return (
           <div class="pair">
             <b class="mono">
-              <KeyName name={pillar.name} definition={definition} />
+              <PillarNameLabel name={pillar.name} definition={definition} />
             </b>
             <span class={definition ? undefined : 'mono'}>
               {definition?.summary ?? formatShortValue(pillar)}
@@ -81,6 +83,6 @@ function PillarList({ label, pillars }: { label: string; pillars: ListItem<'GET 
           </div>
         );
       }}
-    </List>
+    </VirtualList>
   );
 }

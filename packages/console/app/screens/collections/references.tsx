@@ -28,7 +28,7 @@ type DryRunResult = {
  * Checks the minions that a rule would add to or remove from a collection.
  * @throws ApiError
  */
-export async function dryRunRule(
+export async function checkRuleForBrokenReferences(
   collection: string,
   { joining, leaving }: RulePreview,
   signal: AbortSignal,
@@ -54,7 +54,7 @@ export async function dryRunRule(
  * Checks the minions in and below a collection as if it had a different parent.
  * @throws ApiError
  */
-export async function dryRunMove(
+export async function checkMoveForBrokenReferences(
   tree: CollectionsById,
   id: string,
   parent: string | null,
@@ -116,7 +116,11 @@ async function previewSample(
 }
 
 /** Warns about minions that would get no pillar, and says how many were checked. */
-export function ReferenceCheck({ dryRun: { data, error, isStale } }: { dryRun: LoadState<DryRunResult> }) {
+export function BrokenReferenceCheckNotice({
+  dryRun: { data, error, isStale },
+}: {
+  dryRun: LoadState<DryRunResult>;
+}) {
   if (!canReadEstate())
     return (
       <p class="faint">Your role does not let you check whether this breaks a reference for its minions.</p>

@@ -2,7 +2,7 @@ import type { CollectionRule, RulePreview } from '@colonnade/contracts';
 import { formatName, type Value } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
-import { type Collection, saveRule } from '../../api/fleet.ts';
+import { type Collection, saveMembershipRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
@@ -12,14 +12,20 @@ import { showToast } from '../../components/toast.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { isSameValue } from '../../lib/values.ts';
-import { dryRunRule, ReferenceCheck } from './references.tsx';
+import { BrokenReferenceCheckNotice, checkRuleForBrokenReferences } from './references.tsx';
 import { RuleGroup } from './rule-form.tsx';
 import { describeRule, parseRuleDraft, toRuleDraft, usesInventory } from './rules.ts';
 
 const MAX_MINIONS_SHOWN = 12;
 
 /** Edits a collection's membership rule. The rule can be saved once its matching minions are shown. */
-export function EditRule({ collection, onClose }: { collection: Collection; onClose: () => void }) {
+export function MembershipRuleDialog({
+  collection,
+  onClose,
+}: {
+  collection: Collection;
+  onClose: () => void;
+}) {
   const { id } = collection;
   const stored = collection.rule as CollectionRule | undefined;
   const [draft, setDraft] = useState(() => toRuleDraft(stored));
@@ -36,13 +42,13 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   );
   const isCurrent = debounced === parsed && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
-  const dryRun = useLoad((signal) => matches && dryRunRule(id, matches, signal), [matches]);
+  const dryRun = useLoad((signal) => matches && checkRuleForBrokenReferences(id, matches, signal), [matches]);
   const isHeld = useIsHeldByProtection('any');
   const isChanged = rule !== stored && !isSameValue(rule as Value, stored as Value);
   const save = async (reason: string) => {
-    const saved = await saveRule(collection, rule, reason);
+    const saved = await saveMembershipRule(collection, rule, reason);
     showToast(`The rule for ${formatName(id)} was ${rule ? 'saved' : 'removed'}.`, () =>
-      saveRule(saved, stored),
+      saveMembershipRule(saved, stored),
     );
     onClose();
   };
@@ -82,7 +88,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
             preview.data && <Matches {...preview.data} />
           )}
         </div>
-        {matches && <ReferenceCheck dryRun={dryRun} />}
+        {matches && <BrokenReferenceCheckNotice dryRun={dryRun} />}
       </ConfirmForm>
     </Modal>
   );

@@ -7,7 +7,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { useSafeguards } from '../../components/safeguards.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
-import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
+import { formatCount, fromDateTimeLocalInput, toDateTimeLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 
 const GROUPS = [
@@ -51,8 +51,8 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
         As they were at
         <input
           type="datetime-local"
-          max={toLocalInput(Date.now())}
-          onChange={({ currentTarget }) => setRestoreTime(fromLocalInput(currentTarget.value))}
+          max={toDateTimeLocalInput(Date.now())}
+          onChange={({ currentTarget }) => setRestoreTime(fromDateTimeLocalInput(currentTarget.value))}
         />
       </label>
       {GROUPS.filter(([group]) => plan?.[group].length).map(([group, label]) => (

@@ -1,13 +1,13 @@
 import type { HealthProblem, HealthReport, PartName } from '@colonnade/contracts';
 import { hasPermission } from '../../api/client.ts';
 import { linkTo } from '../../lib/router.ts';
-import { PARTS } from '../system/parts.ts';
+import { PART_DESCRIPTIONS } from '../system/parts.ts';
 import { linkToView, SYSTEM_VIEWS, type ViewId } from '../system/views.ts';
 
 /** The page on which a finding can be fixed or looked into. */
-export type Remedy = { label: string; link: string };
+export type RemedyPage = { label: string; link: string };
 /** A problem or a warning. `view` shows the part that it concerns. */
-export type DisplayedFinding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: Remedy };
+export type DisplayedFinding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: RemedyPage };
 
 /** Lists the problems and then the warnings. One whose check has no page of its own leads to the view of its part. */
 export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): DisplayedFinding[] {
@@ -15,11 +15,11 @@ export function listFindings({ problems, warnings = [], findings, parts }: Healt
     const source = findings?.find((finding) => finding.text === text);
     // During an upgrade, an older pillar-api names only the parts of problems, and a newer one may have more parts.
     const part = source?.part ?? parts?.find((candidate) => candidate.problems.includes(text))?.name;
-    const view: ViewId | undefined = PARTS[part as PartName]?.view;
+    const view: ViewId | undefined = PART_DESCRIPTIONS[part as PartName]?.view;
     const specificRemedy = problem?.proposal
       ? { label: 'Review and acknowledge it', link: linkTo(['proposals', problem.proposal]) }
       : source && findCheckRemedy(source.check, source.about);
-    return { text, problem, view, remedy: specificRemedy ?? (view && buildViewRemedy(view)) };
+    return { text, problem, view, remedy: specificRemedy ?? (view && toSystemViewRemedyPage(view)) };
   };
   return [
     ...problems.map((problem) => toFinding(problem.title, problem)),
@@ -27,20 +27,20 @@ export function listFindings({ problems, warnings = [], findings, parts }: Healt
   ];
 }
 
-export function buildViewRemedy(view: ViewId, item?: string): Remedy {
+export function toSystemViewRemedyPage(view: ViewId, item?: string): RemedyPage {
   return { label: `Open ${item ?? SYSTEM_VIEWS[view].tab}`, link: linkToView(view, item) };
 }
 
-function findCheckRemedy(check: string, subject: string): Remedy | undefined {
+function findCheckRemedy(check: string, subject: string): RemedyPage | undefined {
   switch (check) {
     case 'dead_letters':
     case 'filling_subscriber':
     case 'inbox':
     case 'webhook':
-      return buildViewRemedy('events', subject);
+      return toSystemViewRemedyPage('events', subject);
     case 'waiting': {
       const [flow, service] = subject.split(' ');
-      return flow === 'inbox' ? buildViewRemedy('events', service) : undefined;
+      return flow === 'inbox' ? toSystemViewRemedyPage('events', service) : undefined;
     }
     case 'failed_minions':
       return { label: 'Show these minions', link: linkTo(['minions'], { state: 'failed' }) };
@@ -57,7 +57,7 @@ function findCheckRemedy(check: string, subject: string): Remedy | undefined {
     case 'token':
       return hasPermission('token:read') ? { label: 'Open Tokens', link: linkTo(['tokens']) } : undefined;
     case 'limit':
-      return buildViewRemedy('masters');
+      return toSystemViewRemedyPage('masters');
     default:
       return undefined;
   }

@@ -10,7 +10,7 @@ import { Problems } from './problems.tsx';
 import { HealthStats } from './stats.tsx';
 import { Timeline } from './timeline.tsx';
 
-export function describeHealth(report: HealthReport | undefined): string | undefined {
+export function formatHealthHeadline(report: HealthReport | undefined): string | undefined {
   if (report === undefined) return undefined;
   const count = report.problems.length;
   if (count === 0) return 'Nothing needs attention';

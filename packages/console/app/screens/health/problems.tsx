@@ -9,8 +9,8 @@ import { ActionError } from '../../components/states.tsx';
 import { linkTo, route } from '../../lib/router.ts';
 import { startGeneration } from '../system/generations.tsx';
 import { linkToView } from '../system/views.ts';
-import { buildViewRemedy, type DisplayedFinding, type Remedy } from './findings.ts';
-import { RunHooks } from './run-hooks.tsx';
+import { type DisplayedFinding, type RemedyPage, toSystemViewRemedyPage } from './findings.ts';
+import { RunHooksForm } from './run-hooks.tsx';
 
 type ProblemsProps = {
   findings: readonly DisplayedFinding[];
@@ -46,10 +46,10 @@ export function Problems({ findings, children }: ProblemsProps) {
 }
 
 /** Links to a finding's page, unless that is already open. A finding without one leads to Health or the diagram. */
-export function RemedyLink({ remedy }: { remedy: Remedy | undefined }) {
+export function RemedyLink({ remedy }: { remedy: RemedyPage | undefined }) {
   const currentLink = linkTo(route.value.path);
   const { label, link } =
-    remedy ?? buildViewRemedy(currentLink === linkToView('health') ? 'diagram' : 'health');
+    remedy ?? toSystemViewRemedyPage(currentLink === linkToView('health') ? 'diagram' : 'health');
   if (link === currentLink) return null;
   return (
     <a class="remedy" href={link}>
@@ -68,7 +68,7 @@ function ProblemItem({
   run,
   unknown,
   remedy,
-}: HealthProblem & { remedy?: Remedy }) {
+}: HealthProblem & { remedy?: RemedyPage }) {
   const [isConfirming, setConfirming] = useState(false);
   const action = useAction();
   const isGenerationProblem = kind === 'generation' || run?.event.startsWith('policy-generation-');
@@ -87,7 +87,9 @@ function ProblemItem({
         <Button onClick={() => setConfirming(true)}>Run the hooks again</Button>
       )}
       <RemedyLink remedy={remedy} />
-      {isConfirming && run && <RunHooks key={run.subject} {...run} onClose={() => setConfirming(false)} />}
+      {isConfirming && run && (
+        <RunHooksForm key={run.subject} {...run} onClose={() => setConfirming(false)} />
+      )}
       <ActionError error={action.error} />
     </li>
   );

@@ -1,12 +1,12 @@
 import { useState } from 'preact/hooks';
-import { callApi, hasStatus } from '../../api/client.ts';
+import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
 
 /** Runs all hooks of an event manually. The run history does not store variables, so the user reviews them first. */
-export function RunHooks({
+export function RunHooksForm({
   event,
   subject,
   onClose,
@@ -76,7 +76,7 @@ async function readMinionVariables(subject: string): Promise<Record<string, stri
   if (master === undefined || id === undefined) return {};
   const inventory = await callApi('GET /masters/:master/minions/:id/inventory', {
     params: { master, id },
-  }).catch((error) => (hasStatus(error, 404) ? undefined : Promise.reject(error)));
+  }).catch((error) => (isApiErrorWithStatus(error, 404) ? undefined : Promise.reject(error)));
   const { hostname, agent_type, os, ips, roles } = inventory?.facts ?? {};
   return {
     RUDDER_NODE_ID: id,

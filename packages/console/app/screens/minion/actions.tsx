@@ -9,7 +9,7 @@ import { focusOn } from '../../lib/keyboard.ts';
 import { route, setQuery } from '../../lib/router.ts';
 import { formatShortValue } from '../../lib/values.ts';
 import type { PreviewedDrafts } from './drafts.tsx';
-import type { KeyRow } from './rows.ts';
+import type { MinionPillarRow } from './rows.ts';
 
 const MAX_LABEL_CHARS = 22;
 
@@ -19,7 +19,7 @@ export function Actions({
   versions,
   drafts,
 }: {
-  row: KeyRow;
+  row: MinionPillarRow;
   versions: PillarVersionView[];
   drafts: PreviewedDrafts;
 }) {
@@ -61,7 +61,7 @@ export function Actions({
  * overrides another.
  */
 function planUndo(
-  { change, layers, isMerged }: KeyRow,
+  { change, layers, isMerged }: MinionPillarRow,
   versions: PillarVersionView[],
 ): RestoreRequest | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
@@ -76,7 +76,7 @@ function planUndo(
 }
 
 function planRestoreToPast(
-  { layers: [winner], tone }: KeyRow,
+  { layers: [winner], tone }: MinionPillarRow,
   versions: PillarVersionView[],
 ): RestoreRequest | undefined {
   const [current] = versions;

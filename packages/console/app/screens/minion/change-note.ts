@@ -1,5 +1,5 @@
-import { isRotation } from '@colonnade/value/changes';
-import { describeOtherValue } from '../../lib/changes.ts';
+import { isGeneratedValueRotation } from '@colonnade/value/changes';
+import { describeRelativeToShownValue } from '../../lib/changes.ts';
 import { formatShortValue, type ValueHolder } from '../../lib/values.ts';
 
 type Row = { shown: ValueHolder | undefined; layers: readonly ValueHolder[]; isMerged?: boolean };
@@ -23,10 +23,12 @@ export function describeChange(
   const before = previous?.op === 'delete' ? undefined : previous;
   // A deleted layer may have been merged with those that remain.
   if (op === 'delete' && before) return `${layer} had ${formatShortValue(before)}`;
-  if (before && isRotation(before.outline, change.outline))
+  if (before && isGeneratedValueRotation(before.outline, change.outline))
     return `${isMerged || !isLatest ? `in ${layer}, ` : ''}was a different generated value`;
   if (isMerged || !isLatest)
-    return before ? `in ${layer}, ${describeOtherValue(change, 'was', before)}` : `new in ${layer}`;
+    return before ? `in ${layer}, ${describeRelativeToShownValue(change, 'was', before)}` : `new in ${layer}`;
   const previousValue = before ?? layers[1];
-  return previousValue === undefined ? 'new' : describeOtherValue(shown ?? {}, 'was', previousValue);
+  return previousValue === undefined
+    ? 'new'
+    : describeRelativeToShownValue(shown ?? {}, 'was', previousValue);
 }

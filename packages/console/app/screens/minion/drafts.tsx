@@ -1,25 +1,25 @@
 import { stringifyOrdered } from '@colonnade/value/json';
 import { useComputed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
-import { ApiError, hasStatus } from '../../api/client.ts';
+import { ApiError, isApiErrorWithStatus } from '../../api/client.ts';
 import { refreshScreen, useAction } from '../../api/load.ts';
 import { restorePillar } from '../../api/pillars.ts';
-import { catchProposed, writeEach } from '../../api/write.ts';
+import { catchProposed, runWritesCollectingProposals } from '../../api/write.ts';
 import { Button } from '../../components/controls.tsx';
 import { useReasonField } from '../../components/reason.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showProposedToast, showToast } from '../../components/toast.tsx';
 import { dropDraft, listDrafts } from '../../editor/drafts.ts';
 import { describeDraft } from '../../editor/drafts-menu.tsx';
-import { type PendingChange, saveChange } from '../../editor/save.ts';
-import type { MinionId } from '../../editor/task.ts';
+import { saveChange, type UnsavedPillarChange } from '../../editor/save.ts';
+import type { MasterAndMinionId } from '../../editor/task.ts';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 
 /** The drafts that a minion's screen previews as if they were saved. */
-export type PreviewedDrafts = { minion: MinionId; changes: readonly PendingChange[] };
+export type PreviewedDrafts = { minion: MasterAndMinionId; changes: readonly UnsavedPillarChange[] };
 
-export function useDrafts(minion: MinionId): PreviewedDrafts {
+export function usePreviewedDrafts(minion: MasterAndMinionId): PreviewedDrafts {
   // Typing in another draft must not reload the preview.
   const previewKey = useComputed(() =>
     stringifyOrdered(
@@ -29,13 +29,13 @@ export function useDrafts(minion: MinionId): PreviewedDrafts {
   return useMemo(() => ({ minion, changes: listPreviewedChanges(minion) }), [previewKey.value]);
 }
 
-function listPreviewedChanges({ master, minion_id }: MinionId): PendingChange[] {
+function listPreviewedChanges({ master, minion_id }: MasterAndMinionId): UnsavedPillarChange[] {
   return listDrafts().flatMap(({ preview }) =>
     preview?.minion.master === master && preview.minion.minion_id === minion_id ? [preview.change] : [],
   );
 }
 
-function discardChange({ pillar }: PendingChange): void {
+function discardChange({ pillar }: UnsavedPillarChange): void {
   dropDraft({ kind: 'change', pid: pillar.pid });
 }
 
@@ -43,11 +43,11 @@ function discardChange({ pillar }: PendingChange): void {
 export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   const { run, error } = useAction();
   const { reason, field } = useReasonField('Reason (optional)');
-  const [proposed, setProposed] = useState<{ id: string; change: PendingChange }[]>([]);
+  const [proposed, setProposed] = useState<{ id: string; change: UnsavedPillarChange }[]>([]);
   const saveAll = async () => {
     const undos: (() => Promise<unknown>)[] = [];
     const ids = proposed.map(({ id }) => id);
-    const saveOne = async (change: PendingChange) => {
+    const saveOne = async (change: UnsavedPillarChange) => {
       const { pillar } = change;
       await saveChange(change, reason ?? '')
         .then(({ clock }) => undos.push(() => restorePillar(pillar, clock, pillar.clock)))
@@ -59,12 +59,12 @@ export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
         )
         .catch((error) => {
           const conflict = `someone else changed ${pillar.name} in the meantime. Select it and click Change to see both values`;
-          throw hasStatus(error, 412) ? new ApiError(412, conflict) : error;
+          throw isApiErrorWithStatus(error, 412) ? new ApiError(412, conflict) : error;
         });
       discardChange(change);
     };
     try {
-      await writeEach(drafts.changes.map((change) => () => saveOne(change)));
+      await runWritesCollectingProposals(drafts.changes.map((change) => () => saveOne(change)));
     } finally {
       // Report the writes that succeeded, even if a later one failed.
       if (ids.length > 0) showProposedToast(ids, undos.length);

@@ -3,7 +3,7 @@ import { useLoad } from '../../api/load.ts';
 import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
 import { Button, ScopeLink, Time } from '../../components/controls.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { Secret } from '../../components/secret.tsx';
+import { RevealableSecret } from '../../components/secret.tsx';
 import { ValueView } from '../../components/value-view.tsx';
 import { summarizeVersion } from '../../lib/changes.ts';
 import { formatAgo } from '../../lib/format.ts';
@@ -13,7 +13,7 @@ import { describeScope } from '../../lib/scopes.ts';
 import { Actions } from './actions.tsx';
 import type { PreviewedDrafts } from './drafts.tsx';
 import { Layers } from './layers.tsx';
-import type { KeyRow } from './rows.ts';
+import type { MinionPillarRow } from './rows.ts';
 
 const MAX_VERSIONS_SHOWN = 6;
 const VERBS: Partial<Record<PillarVersionView['op'], string>> = {
@@ -23,7 +23,7 @@ const VERBS: Partial<Record<PillarVersionView['op'], string>> = {
 };
 
 type ExplainPanelProps = {
-  row: KeyRow;
+  row: MinionPillarRow;
   scopes: string[];
   drafts: PreviewedDrafts;
   isOpen: boolean;
@@ -79,7 +79,7 @@ export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPa
   );
 }
 
-function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[] }) {
+function KeyValue({ row, versions }: { row: MinionPillarRow; versions: PillarVersionView[] }) {
   const { name, shown, tone, layers, paths } = row;
   const [winner] = layers;
   const [, master = '', id = ''] = route.value.path;
@@ -99,7 +99,13 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[
     return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the current value of a secret can be revealed.
   if (isSecret && winner.pid && tone !== 'past')
-    return <Secret key={winner.version} pid={winner.pid} pillar={{ pillarenv: winner.pillarenv, name }} />;
+    return (
+      <RevealableSecret
+        key={winner.version}
+        pid={winner.pid}
+        pillar={{ pillarenv: winner.pillarenv, name }}
+      />
+    );
   const findPillar = (pid: string) => {
     const layer = layers.find((candidate) => candidate.pid === pid);
     return layer && { pillarenv: layer.pillarenv, name };

@@ -37,7 +37,7 @@ export function useGeneration(current: ExplainResponse | undefined) {
 }
 
 /** Explains why a master that serves generations may give the minion older values than the screen shows. */
-export function GenerationLine({ generation }: { generation: NonNullable<Generation> }) {
+export function GenerationLagNotice({ generation }: { generation: NonNullable<Generation> }) {
   if ('error' in generation)
     return (
       <p class="generation failed" role="status">

@@ -4,7 +4,7 @@ type Change = { clock: number; name: string; previous?: { name: string } };
  * @returns a function that tests whether a change is the latest for a name, meaning that no other change touched the
  * name at the same clock or later
  */
-export function createLatestChangeCheck(
+export function createLatestChangePredicate(
   changes: readonly Change[],
 ): (change: Change, name: string) => boolean {
   const byName = new Map<string, Change[]>();

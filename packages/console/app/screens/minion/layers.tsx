@@ -1,14 +1,19 @@
-import { canYieldSecret, isGeneratedName, listSealedFields, valueToOutline } from '@colonnade/value/outline';
+import {
+  canYieldSecret,
+  isGeneratedPillarName,
+  listSealedFields,
+  valueToOutline,
+} from '@colonnade/value/outline';
 import { hasPermissionOn } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { acceptsNewPillars } from '../../components/new-pillar.tsx';
-import { type CreateTask, type EditorTask, openEditor } from '../../editor/task.ts';
+import { type CreatePillarTask, type EditorTask, openEditor } from '../../editor/task.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue, isWholeSecret } from '../../lib/values.ts';
 import type { PreviewedDrafts } from './drafts.tsx';
-import { getScopeRole, type KeyRow } from './rows.ts';
+import { getLayerMergeStatus, type MinionPillarRow } from './rows.ts';
 
 const ROLE_LABELS = {
   won: 'in force',
@@ -20,7 +25,7 @@ const ROLE_LABELS = {
   unset: '',
 };
 
-type LayersProps = { row: KeyRow; scopes: string[]; drafts: PreviewedDrafts };
+type LayersProps = { row: MinionPillarRow; scopes: string[]; drafts: PreviewedDrafts };
 
 /** Lists a pillar's layers, most specific first. Each can be changed, or set if it has no value. */
 export function Layers({ row, scopes, drafts }: LayersProps) {
@@ -52,8 +57,8 @@ export function Layers({ row, scopes, drafts }: LayersProps) {
   );
 }
 
-function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
-  const role = getScopeRole(row, scope);
+function LayerLine({ row, scope }: { row: MinionPillarRow; scope: string }) {
+  const role = getLayerMergeStatus(row, scope);
   const layer = row.layers.find(({ pillarenv }) => pillarenv === scope);
   const { name, short } = describeScope(scope);
   return (
@@ -74,10 +79,10 @@ function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
 }
 
 /** Returns the editor task that the user may start on a layer, if any. */
-function findEditorTask(row: KeyRow, pillarenv: string, scopes: string[]): EditorTask | undefined {
+function findEditorTask(row: MinionPillarRow, pillarenv: string, scopes: string[]): EditorTask | undefined {
   const { name } = row;
   const isPast = route.value.query.at !== undefined;
-  if (isPast || isGeneratedName(name) || !hasPermissionOn('pillar:write', { pillarenv, name }))
+  if (isPast || isGeneratedPillarName(name) || !hasPermissionOn('pillar:write', { pillarenv, name }))
     return undefined;
   const pid = row.layers.find((layer) => layer.pillarenv === pillarenv)?.pid;
   if (pid) return { kind: 'change', pid };
@@ -94,9 +99,9 @@ function findEditorTask(row: KeyRow, pillarenv: string, scopes: string[]): Edito
  * Returns what the lower scopes contribute: their merged value if it is known, or else the most specific one's value.
  */
 function getInheritedValue(
-  { layers, shown, isMerged }: KeyRow,
+  { layers, shown, isMerged }: MinionPillarRow,
   lowerScopes: string[],
-): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow' | 'hiddenBelow'> {
+): Pick<CreatePillarTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow' | 'hiddenBelow'> {
   const lowerLayers = layers.filter(({ pillarenv }) => lowerScopes.includes(pillarenv));
   const [nearest] = lowerLayers;
   const hasSecretFields = layers.some(({ outline }) => listSealedFields(outline ?? null).length > 0);

@@ -1,26 +1,31 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { hasChanged } from '../../api/change-stream.ts';
+import { hasChangedSinceClock } from '../../api/change-stream.ts';
 import { refreshScreen } from '../../api/load.ts';
-import { Chip, CollectionLinks, FilterInput, UpdatesButton } from '../../components/controls.tsx';
+import {
+  CollectionLinks,
+  FilterInput,
+  ShowUpdatesButton,
+  ViewFilterChip,
+} from '../../components/controls.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
 import { linkTo, route } from '../../lib/router.ts';
 import { describeScope, getShortHostname } from '../../lib/scopes.ts';
-import { isStop } from '../../lib/values.ts';
-import { Memberships } from '../minions/memberships.tsx';
-import { StateLine } from '../minions/state.tsx';
-import { DraftTray, type PreviewedDrafts, useDrafts } from './drafts.tsx';
+import { isExportStopMarker } from '../../lib/values.ts';
+import { EditMembershipsButton } from '../minions/memberships.tsx';
+import { PillarDeliveryStatusLine } from '../minions/state.tsx';
+import { DraftTray, type PreviewedDrafts, usePreviewedDrafts } from './drafts.tsx';
 import { ExplainPanel } from './explain-panel.tsx';
-import { GenerationLine } from './generation.tsx';
+import { GenerationLagNotice } from './generation.tsx';
 import { Policies } from './policies.tsx';
-import { buildMissingRow, type KeyRow, type MinionPillars } from './rows.ts';
+import { buildMissingRow, type MinionPillarRow, type MinionPillars } from './rows.ts';
 import { selectPillar } from './selection.ts';
-import { KeyTable } from './table.tsx';
+import { MinionPillarTable } from './table.tsx';
 import { MinionTimeline } from './timeline.tsx';
-import { useMinion } from './use-minion.ts';
+import { useMinionPillars } from './use-minion.ts';
 
-const ROW_FILTERS: { id?: string; label: string; matches: (row: KeyRow) => boolean }[] = [
+const ROW_FILTERS: { id?: string; label: string; matches: (row: MinionPillarRow) => boolean }[] = [
   { label: 'All', matches: () => true },
   { id: 'overridden', label: 'Overridden', matches: ({ layers }) => layers.length > 1 },
   { id: 'secrets', label: 'Secrets', matches: ({ shown }) => shown?.is_secret === true },
@@ -29,22 +34,22 @@ const ROW_FILTERS: { id?: string; label: string; matches: (row: KeyRow) => boole
 ];
 
 /** Shows each of a minion's pillars, with its value and the scopes that it overrides. */
-export function Minion({ master, id }: { master: string; id: string }) {
-  const drafts = useDrafts({ master, minion_id: id });
-  const minion = useMinion(master, id, drafts.changes);
+export function MinionScreen({ master, id }: { master: string; id: string }) {
+  const drafts = usePreviewedDrafts({ master, minion_id: id });
+  const minion = useMinionPillars(master, id, drafts.changes);
   const { rows, current, changes, span, policies, generation } = minion;
   const watched = [
     `minion:${master}/${id}`,
     'collections',
     ...(current?.scopes ?? []).map((scope) => `scope:${scope}`),
   ];
-  const isOutdated = current !== undefined && !rows.isStale && hasChanged(watched, current.clock);
+  const isOutdated = current !== undefined && !rows.isStale && hasChangedSinceClock(watched, current.clock);
   return (
     <div class="page">
       <Title master={master} id={id} current={current} rows={rows.data} policies={policies?.order.length} />
       <BrokenReferences rows={rows.data ?? []} />
-      <StateLine master={master} id={id} />
-      {generation && <GenerationLine generation={generation} />}
+      <PillarDeliveryStatusLine master={master} id={id} />
+      {generation && <GenerationLagNotice generation={generation} />}
       <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {route.value.query.show === 'policies' && policies ? (
@@ -52,14 +57,14 @@ export function Minion({ master, id }: { master: string; id: string }) {
         ) : (
           <Keys minion={minion} drafts={drafts} />
         )}
-        <UpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refreshScreen} />
+        <ShowUpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refreshScreen} />
       </div>
       {drafts.changes.length > 0 && <DraftTray drafts={drafts} />}
     </div>
   );
 }
 
-function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: PreviewedDrafts }) {
+function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>; drafts: PreviewedDrafts }) {
   const { rows, current, span, notice } = minion;
   const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
@@ -77,7 +82,7 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
   const scopes = useMemo(() => omitEmptyScopes(current?.scopes ?? [], rows.data ?? []), [current, rows.data]);
   return (
     <>
-      <KeyTable
+      <MinionPillarTable
         allRows={rows}
         rows={visible}
         scopes={scopes}
@@ -102,7 +107,7 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
 const MAX_BROKEN_SHOWN = 5;
 
 /** A single broken reference in a delivered pillar makes the whole merge fail. */
-function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
+function BrokenReferences({ rows }: { rows: readonly MinionPillarRow[] }) {
   const broken = rows.flatMap(({ name, shown }) =>
     shown?.hidden
       ? []
@@ -114,7 +119,7 @@ function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
   return (
     <p class="alarm" role="alert">
       <b>With these values, the minion gets no pillar.</b>{' '}
-      {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
+      {broken.every(({ marker }) => isExportStopMarker(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
       {broken.slice(0, MAX_BROKEN_SHOWN).map(({ name, path }) => (
         <>
           <a class="mono" href={linkTo(route.value.path, { ...route.value.query, key: name })}>
@@ -127,7 +132,13 @@ function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
   );
 }
 
-type TitleProps = { master: string; id: string; current?: MinionPillars; rows?: KeyRow[]; policies?: number };
+type TitleProps = {
+  master: string;
+  id: string;
+  current?: MinionPillars;
+  rows?: MinionPillarRow[];
+  policies?: number;
+};
 
 function Title({ master, id, current, rows, policies }: TitleProps) {
   const host = getShortHostname(id);
@@ -159,7 +170,7 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
         />
         {ROW_FILTERS.filter((rowFilter) => rowFilter.id !== 'waiting' || current?.generation).map(
           (rowFilter) => (
-            <Chip
+            <ViewFilterChip
               key={rowFilter.label}
               id={rowFilter.id}
               label={rowFilter.label}
@@ -167,8 +178,8 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
             />
           ),
         )}
-        {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
-        <Memberships master={master} id={id} />
+        {policies !== undefined && <ViewFilterChip id="policies" label="Policies" count={policies} />}
+        <EditMembershipsButton master={master} id={id} />
         {route.value.query.at === undefined && (
           <NewPillarButton pillarenv={minionEnv(id, master)} scopes={current?.scopes} />
         )}
@@ -178,7 +189,7 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
 }
 
 /** With more than eight scopes, the empty ones get no column. */
-function omitEmptyScopes(scopes: string[], rows: readonly KeyRow[]): string[] {
+function omitEmptyScopes(scopes: string[], rows: readonly MinionPillarRow[]): string[] {
   if (scopes.length <= 8) return scopes;
   const usedScopes = new Set(rows.flatMap(({ layers }) => layers.map(({ pillarenv }) => pillarenv)));
   return scopes.filter((scope) => usedScopes.has(scope));

@@ -1,13 +1,13 @@
 import type { ExplainResponse } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
-import { isGeneratedName } from '@colonnade/value/outline';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
 import type { ListItem } from '../../api/client.ts';
-import { describeOtherValue, formatChange } from '../../lib/changes.ts';
-import { toPolicyDefinition } from '../../lib/policies.ts';
+import { describeRelativeToShownValue, formatChange } from '../../lib/changes.ts';
+import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isSameValue, type ValueHolder } from '../../lib/values.ts';
 import { describeChange } from './change-note.ts';
-import { createLatestChangeCheck } from './latest-change.ts';
+import { createLatestChangePredicate } from './latest-change.ts';
 
 type Key = ExplainResponse['keys'][number];
 type Layer = Key['winner'];
@@ -15,7 +15,7 @@ export type MinionPillarChange = ListItem<'GET /masters/:master/minions/:id/chan
 /** `hasValues` is false while only the names are loaded, or if the values are too large for one response. */
 export type MinionPillars = ExplainResponse & { hasValues: boolean };
 
-export type KeyRow = {
+export type MinionPillarRow = {
   name: string;
   /** Undefined if the minion does not have the pillar at the time shown. */
   shown: ValueHolder | undefined;
@@ -34,15 +34,18 @@ export type KeyRow = {
 };
 
 /** Builds rows for the current pillars. Recently changed ones come first, newest on top. */
-export function buildCurrentRows(current: MinionPillars, changes: readonly MinionPillarChange[]): KeyRow[] {
+export function buildCurrentRows(
+  current: MinionPillars,
+  changes: readonly MinionPillarChange[],
+): MinionPillarRow[] {
   const rows = indexRowsByName(current);
-  const changed = new Map<string, KeyRow>();
+  const changed = new Map<string, MinionPillarRow>();
   const getRank = (location: { pillarenv: string } | undefined) =>
     current.scopes.indexOf(location?.pillarenv ?? '');
   const relevantChanges = changes.filter(
-    ({ clock, name }) => clock <= current.clock && !isGeneratedName(name),
+    ({ clock, name }) => clock <= current.clock && !isGeneratedPillarName(name),
   );
-  const isLatest = createLatestChangeCheck(relevantChanges);
+  const isLatest = createLatestChangePredicate(relevantChanges);
   for (const change of relevantChanges) {
     // A rename or move also removes the pillar from its old location.
     for (const location of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
@@ -60,7 +63,10 @@ export function buildCurrentRows(current: MinionPillars, changes: readonly Minio
 /**
  * Marks the pillars that are waiting for a generation, and adds rows for deleted pillars that the minion still gets.
  */
-export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRow[] {
+export function markRowsAwaitingGeneration(
+  rows: MinionPillarRow[],
+  waiting: ReadonlySet<string>,
+): MinionPillarRow[] {
   if (waiting.size === 0) return rows;
   const names = new Set(rows.map(({ name }) => name));
   const deleted = [...waiting].filter((name) => !names.has(name)).map(buildMissingRow);
@@ -68,14 +74,14 @@ export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRo
 }
 
 /** Builds rows for a past time or a preview. Those that differ from the current state come first. */
-export function buildComparisonRows(
+export function buildPastOrPreviewRows(
   other: MinionPillars,
   current: MinionPillars,
   tone: 'past' | 'draft',
-): KeyRow[] {
+): MinionPillarRow[] {
   const otherRows = indexRowsByName(other);
   const currentRows = indexRowsByName(current);
-  const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): KeyRow => {
+  const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): MinionPillarRow => {
     const row = otherRows.get(name) ?? buildMissingRow(name);
     const currentRow = currentRows.get(name);
     if (currentRow?.shown === undefined)
@@ -88,14 +94,14 @@ export function buildComparisonRows(
     const isDraft = tone === 'draft' && row.shown !== undefined;
     const note = isDraft
       ? formatChange(currentRow.shown, row.shown ?? {})
-      : describeOtherValue(row.shown ?? {}, 'is now', currentRow.shown);
+      : describeRelativeToShownValue(row.shown ?? {}, 'is now', currentRow.shown);
     return { ...row, tone, note };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
 }
 
 /** Rules, directives and techniques come last. */
-function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, KeyRow> {
+function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, MinionPillarRow> {
   const rows = keys.map(
     ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden }) => ({
       name,
@@ -120,20 +126,20 @@ function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, KeyRow
 }
 
 /** Whether a row is a rule, directive or technique. */
-export function isPolicyDefinitionRow({ name, shown }: KeyRow): boolean {
-  return toPolicyDefinition(name, shown) !== undefined;
+export function isPolicyDefinitionRow({ name, shown }: MinionPillarRow): boolean {
+  return toPolicyDefinitionSummary(name, shown) !== undefined;
 }
 
 /** Returns a row for a pillar that the minion does not get. */
-export function buildMissingRow(name: string): KeyRow {
+export function buildMissingRow(name: string): MinionPillarRow {
   return { name, shown: undefined, layers: [] };
 }
 
-function getResolvedValues({ shown }: KeyRow): Value {
+function getResolvedValues({ shown }: MinionPillarRow): Value {
   return shown?.fields?.map(({ value }) => value) ?? null;
 }
 
-function getVersionKey({ layers, isMerged }: KeyRow): string {
+function getVersionKey({ layers, isMerged }: MinionPillarRow): string {
   return layers
     .slice(0, isMerged ? undefined : 1)
     .map(({ pid, version }) => `${pid} ${version}`)
@@ -143,8 +149,8 @@ function getVersionKey({ layers, isMerged }: KeyRow): string {
 /**
  * Returns the role that a scope plays for a pillar. `gone` means that the pillar was recently deleted from that scope.
  */
-export function getScopeRole(
-  { layers, change, isMerged, isWaiting }: KeyRow,
+export function getLayerMergeStatus(
+  { layers, change, isMerged, isWaiting }: MinionPillarRow,
   scope: string,
 ): 'won' | 'merged' | 'over' | 'draft' | 'waiting' | 'gone' | 'unset' {
   const index = layers.findIndex(({ pillarenv }) => pillarenv === scope);

@@ -1,42 +1,42 @@
 import { useMemo } from 'preact/hooks';
 import type { LoadState } from '../../api/load.ts';
-import { KeyName, Time } from '../../components/controls.tsx';
+import { PillarNameLabel, Time } from '../../components/controls.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { List } from '../../components/list.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { toPolicyDefinition } from '../../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { getScopeRole, isPolicyDefinitionRow, type KeyRow } from './rows.ts';
+import { getLayerMergeStatus, isPolicyDefinitionRow, type MinionPillarRow } from './rows.ts';
 import { openPillar, selectPillar } from './selection.ts';
 
 type Heading = { heading: string; count: number };
 type TableProps = {
-  allRows: LoadState<KeyRow[]>;
+  allRows: LoadState<MinionPillarRow[]>;
   /** The rows that match the filters. */
-  rows: KeyRow[];
+  rows: MinionPillarRow[];
   scopes: string[];
-  selected: KeyRow | undefined;
+  selected: MinionPillarRow | undefined;
   span: string;
   notice: string | null | undefined;
 };
 
 const DEFINITIONS_HEADING = 'Policy definitions';
 
-const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
+const isHeading = (row: MinionPillarRow | Heading): row is Heading => 'heading' in row;
 
 /** The pillar table, with a row for each pillar and a column for each scope in the order applied. */
-export function KeyTable({ allRows, rows, scopes, selected, span, notice }: TableProps) {
+export function MinionPillarTable({ allRows, rows, scopes, selected, span, notice }: TableProps) {
   const lines = useMemo(() => withHeadings(rows, span), [rows, span]);
-  const select = (row: KeyRow | Heading) => isHeading(row) || selectPillar(row.name);
-  const onOpen = (row: KeyRow | Heading, byKeyboard: boolean) => {
+  const select = (row: MinionPillarRow | Heading) => isHeading(row) || selectPillar(row.name);
+  const onOpen = (row: MinionPillarRow | Heading, byKeyboard: boolean) => {
     if (!isHeading(row)) openPillar(row.name);
     if (byKeyboard) setTimeout(() => ['.why', '.why .actions button'].forEach(focusOn));
   };
   const list = selected && rows.length > 0 && (
-    <List
+    <VirtualList
       isPrimary
       label="Pillars"
       rows={lines}
@@ -47,7 +47,7 @@ export function KeyTable({ allRows, rows, scopes, selected, span, notice }: Tabl
       {(row) =>
         isHeading(row) ? <HeadingLine {...row} scopes={scopes} /> : <KeyLine row={row} scopes={scopes} />
       }
-    </List>
+    </VirtualList>
   );
   return (
     <div
@@ -90,7 +90,7 @@ function NoKeys() {
 }
 
 /** Groups the rows: changed pillars first, then the other pillars, then rules, directives and techniques. */
-function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
+function withHeadings(rows: MinionPillarRow[], span: string): (MinionPillarRow | Heading)[] {
   const headingsByTone = {
     none: ['', 'Pillars'],
     fresh: [`Changed in ${span}`, 'As before'],
@@ -119,23 +119,23 @@ function HeadingLine({ heading, count, scopes }: Heading & { scopes: string[] })
   );
 }
 
-function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
+function KeyLine({ row, scopes }: { row: MinionPillarRow; scopes: string[] }) {
   const { name, shown, layers, tone = '', note, change } = row;
   const { by, at } = change ?? layers[0] ?? {};
-  const definition = toPolicyDefinition(name, shown);
+  const definition = toPolicyDefinitionSummary(name, shown);
   const origin = layers.map(({ pillarenv }) => describeScope(pillarenv).name).join(' over ');
   return (
     <div class={`key ${tone}`}>
       <span class={`name mono ${shown?.is_secret || shown?.hidden || row.isWaiting ? '' : 'alone'}`}>
         <span title={name}>
-          <KeyName name={name} definition={definition} />
+          <PillarNameLabel name={name} definition={definition} />
         </span>
         {shown?.is_secret && <Icon name="lock" />}
         {shown?.hidden && <small>hidden</small>}
         {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
-        <Marks roles={scopes.map((scope) => getScopeRole(row, scope)).join()} />
+        <Marks roles={scopes.map((scope) => getLayerMergeStatus(row, scope)).join()} />
       </span>
       <span class={`value ${definition ? '' : 'mono'} ${note ? '' : 'alone'}`}>
         {shown ? (

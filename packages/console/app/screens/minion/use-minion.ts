@@ -1,18 +1,18 @@
 import { formatQuantity } from '@colonnade/contracts/plural';
 import { useMemo, useState } from 'preact/hooks';
-import { callApi, hasStatus } from '../../api/client.ts';
+import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import type { PendingChange } from '../../editor/save.ts';
+import type { UnsavedPillarChange } from '../../editor/save.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { toApiTarget } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
 import {
-  buildComparisonRows,
   buildCurrentRows,
-  type KeyRow,
+  buildPastOrPreviewRows,
+  type MinionPillarRow,
   type MinionPillars,
-  markWaiting,
+  markRowsAwaitingGeneration,
 } from './rows.ts';
 
 /** With more pillars than this, names are shown before the values have loaded. */
@@ -32,7 +32,7 @@ type MinionQuery = { master: string; minion_id: string; at?: string };
 type ComparedPillars = MinionPillars & { base?: MinionPillars };
 
 /** Loads a minion's pillars as they are now, at the time given in the URL, or with unsaved changes applied. */
-export function useMinion(master: string, id: string, drafts: readonly PendingChange[]) {
+export function useMinionPillars(master: string, id: string, drafts: readonly UnsavedPillarChange[]) {
   const { at, span: spanId } = route.value.query;
   const span = TIME_SPANS.find((candidate) => candidate.id === spanId) ?? TIME_SPANS[0];
   const minionQuery = { master, minion_id: id };
@@ -69,17 +69,20 @@ export function useMinion(master: string, id: string, drafts: readonly PendingCh
       return isNow && namesOnly && namesOnly.keys.length > NAMES_FIRST_THRESHOLD
         ? buildCurrentRows(namesOnly, [])
         : undefined;
-    if (isNow) return markWaiting(buildCurrentRows(current, changes), waiting);
+    if (isNow) return markRowsAwaitingGeneration(buildCurrentRows(current, changes), waiting);
     return (
       comparison.data &&
-      buildComparisonRows(
+      buildPastOrPreviewRows(
         comparison.data,
         comparison.data.base ?? current,
         comparison.data.at === undefined ? 'draft' : 'past',
       )
     );
   }, [current, namesOnly, comparison.data, isNow, waiting]);
-  const rows: LoadState<KeyRow[]> = { ...(isNow || currentLoad.error ? currentLoad : comparison), data };
+  const rows: LoadState<MinionPillarRow[]> = {
+    ...(isNow || currentLoad.error ? currentLoad : comparison),
+    data,
+  };
   const notice =
     current?.hasValues === false
       ? 'The values are too large to list. Select a pillar to see its value.'
@@ -109,7 +112,7 @@ function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, sig
  */
 async function fetchPreview(
   minionQuery: MinionQuery,
-  drafts: readonly PendingChange[],
+  drafts: readonly UnsavedPillarChange[],
   signal: AbortSignal,
 ): Promise<ComparedPillars> {
   for (let attempt = 1; ; attempt++) {
@@ -124,7 +127,7 @@ async function fetchPreview(
 /** Loads the minion's pillars. If the values don't fit in one response, loads just the names. */
 async function fetchPillars(
   minionQuery: MinionQuery,
-  drafts: readonly PendingChange[],
+  drafts: readonly UnsavedPillarChange[],
   signal: AbortSignal,
 ): Promise<MinionPillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
@@ -142,6 +145,6 @@ async function fetchPillars(
     return { ...(await response), hasValues: values === 'show' };
   };
   return await request('show').catch((error) =>
-    hasStatus(error, 422) ? request('omit') : Promise.reject(error),
+    isApiErrorWithStatus(error, 422) ? request('omit') : Promise.reject(error),
   );
 }

@@ -4,13 +4,13 @@ import type { Collection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { hasCollectionPermission, readCollections } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
-import { Picker } from '../../components/picker.tsx';
+import { SearchPicker } from '../../components/picker.tsx';
 import { ActionError } from '../../components/states.tsx';
 
 type Props = { ids: readonly string[]; onChange: (ids: string[]) => void };
 
 /** Edits the collections that a minion is explicitly assigned to, and their order. */
-export function CollectionOrder({ ids, onChange }: Props) {
+export function OrderedCollectionsEditor({ ids, onChange }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [text, setText] = useState('');
   const { data: collections, error } = useLoad(readCollections, []);
@@ -32,7 +32,7 @@ export function CollectionOrder({ ids, onChange }: Props) {
   };
   return (
     <div class="order" ref={box}>
-      <Picker
+      <SearchPicker
         label="Add a collection"
         text={text}
         onTextChange={setText}

@@ -4,16 +4,16 @@ import { formatReference } from '@colonnade/value/outline';
 import type { ApiResponse } from '../../api/client.ts';
 import { isSameValue } from '../../lib/values.ts';
 
-export type MergedPillar = ApiResponse<'GET /explain'>['keys'][number];
+export type MergedPillarEntry = ApiResponse<'GET /explain'>['keys'][number];
 /** A missing side means that the minion does not get the pillar. */
-export type PillarChange = { name: string; before?: MergedPillar; after?: MergedPillar };
+export type MergedPillarEntryChange = { name: string; before?: MergedPillarEntry; after?: MergedPillarEntry };
 
 /** Compares two merged pillars of a minion. Without values, a different origin counts as a change. */
-export function comparePillars(
-  before: readonly MergedPillar[],
-  after: readonly MergedPillar[],
+export function diffMergedPillars(
+  before: readonly MergedPillarEntry[],
+  after: readonly MergedPillarEntry[],
   hasValues: boolean,
-): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
+): Record<'gained' | 'lost' | 'changed', MergedPillarEntryChange[]> {
   const oldPillars = indexDelivered(before);
   const newPillars = indexDelivered(after);
   const allOldPillars = indexByName(before);
@@ -25,7 +25,7 @@ export function comparePillars(
    * Without values, the targets of references are unknown, so any pillar with an outline may change when another pillar
    * does.
    */
-  const isUnchanged = (oldPillar: MergedPillar, newPillar: MergedPillar) => {
+  const isUnchanged = (oldPillar: MergedPillarEntry, newPillar: MergedPillarEntry) => {
     if (!hasValues)
       return (
         getOriginKey(oldPillar) === getOriginKey(newPillar) &&
@@ -46,22 +46,22 @@ export function comparePillars(
 }
 
 /** Returns the paths of the references that cannot be resolved. A single one makes the whole merge fail. */
-export function findBrokenReferences(pillars: readonly MergedPillar[]): string[] {
+export function findBrokenReferences(pillars: readonly MergedPillarEntry[]): string[] {
   return [...indexDelivered(pillars).values()].flatMap(({ name, fields = [] }) =>
     fields.filter(({ fault }) => fault !== undefined).map(({ path }) => (path ? `${name}:${path}` : name)),
   );
 }
 
-function indexDelivered(pillars: readonly MergedPillar[]): Map<string, MergedPillar> {
+function indexDelivered(pillars: readonly MergedPillarEntry[]): Map<string, MergedPillarEntry> {
   return indexByName(pillars.filter(({ hidden }) => !hidden));
 }
 
-function indexByName(pillars: readonly MergedPillar[]): Map<string, MergedPillar> {
+function indexByName(pillars: readonly MergedPillarEntry[]): Map<string, MergedPillarEntry> {
   return new Map(pillars.map((pillar) => [pillar.name, pillar]));
 }
 
 /** Returns the comparable parts of a pillar. Secrets are masked, so they are compared by origin instead. */
-function toComparable(pillar: MergedPillar, pillars: ReadonlyMap<string, MergedPillar>): Value {
+function toComparable(pillar: MergedPillarEntry, pillars: ReadonlyMap<string, MergedPillarEntry>): Value {
   if (pillar.fields === undefined)
     return pillar.is_secret ? ['secret', getOriginKey(pillar) ?? ''] : ['plain', pillar.value];
   return pillar.fields.map((field) => [
@@ -72,7 +72,10 @@ function toComparable(pillar: MergedPillar, pillars: ReadonlyMap<string, MergedP
 }
 
 /** Returns the scopes of a secret field and of all the secret fields that its references lead to. */
-function listSecretSources(startField: ExplainedField, pillars: ReadonlyMap<string, MergedPillar>): Value {
+function listSecretSources(
+  startField: ExplainedField,
+  pillars: ReadonlyMap<string, MergedPillarEntry>,
+): Value {
   const reached = new Set([startField]);
   for (const { refers_to: targets = [] } of reached) {
     for (const { name, path } of targets) {
@@ -93,6 +96,6 @@ function pathsOverlap(a: string, b: string): boolean {
   return `${a}:`.startsWith(`${b}:`) || `${b}:`.startsWith(`${a}:`);
 }
 
-function getOriginKey(pillar: MergedPillar | undefined): string | undefined {
+function getOriginKey(pillar: MergedPillarEntry | undefined): string | undefined {
   return pillar && [pillar.winner, ...(pillar.merge ? pillar.overrode : [])].map(({ pid }) => pid).join();
 }

@@ -1,12 +1,17 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
 import { Button } from '../../components/controls.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { comparePillars, findBrokenReferences, type MergedPillar, type PillarChange } from './compare.ts';
+import {
+  diffMergedPillars,
+  findBrokenReferences,
+  type MergedPillarEntry,
+  type MergedPillarEntryChange,
+} from './compare.ts';
 
 /** Kept small so that one long group does not push the others out of view. */
 const MAX_ROWS_SHOWN = 8;
@@ -19,7 +24,7 @@ const GROUPS = [
 
 /** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
 type MembershipChange = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
-type PreviewResult = ReturnType<typeof comparePillars> & {
+type PreviewResult = ReturnType<typeof diffMergedPillars> & {
   broken: string[];
   byRule: string[];
   warnings: string[];
@@ -36,7 +41,7 @@ export function useMembershipPreview(change: MembershipChange | undefined): Memb
       if (change === undefined || !canReadEstate()) return undefined;
       // The values may not fit in one response.
       return loadPreview(change, 'show', signal).catch((error) =>
-        hasStatus(error, 422) ? loadPreview(change, 'omit', signal) : Promise.reject(error),
+        isApiErrorWithStatus(error, 422) ? loadPreview(change, 'omit', signal) : Promise.reject(error),
       );
     },
     [JSON.stringify(change)],
@@ -57,7 +62,7 @@ async function loadPreview(
   ]);
   const hasValues = values === 'show';
   return {
-    ...comparePillars(before.keys, after.keys, hasValues),
+    ...diffMergedPillars(before.keys, after.keys, hasValues),
     broken: findBrokenReferences(after.keys),
     byRule: after.rule_collections ?? [],
     warnings: after.warnings ?? [],
@@ -100,12 +105,12 @@ function Group({
   hasValues,
 }: {
   label: string;
-  changes: PillarChange[];
+  changes: MergedPillarEntryChange[];
   hasValues: boolean;
 }) {
   const [isExpanded, setExpanded] = useState(false);
   const title = `${label} ${formatCount(changes.length, 'pillar')}`;
-  const formatPillar = (pillar: MergedPillar) =>
+  const formatPillar = (pillar: MergedPillarEntry) =>
     hasValues ? formatShortValue(pillar) : `from ${formatName(describeScope(pillar.winner.pillarenv).name)}`;
   return (
     <>

@@ -10,14 +10,14 @@ import { Button } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
-import { CollectionOrder } from './collection-order.tsx';
+import { OrderedCollectionsEditor } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
 /** The memberships that the user started from, and the ones they want. */
 type Draft = { original: readonly string[]; desired: readonly string[] };
 
 /** A button for changing a minion's collections, shown only to users with permission. */
-export function Memberships({ master, id }: { master: string; id: string }) {
+export function EditMembershipsButton({ master, id }: { master: string; id: string }) {
   const [opened, setOpened] = useState<Minion>();
   const { run, error } = useAction();
   if (!hasMinionPermission('minion:write')) return null;
@@ -82,7 +82,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
         onConfirm={isChanged && preview.isSettled ? save : undefined}
         onCancel={onClose}
       >
-        <CollectionOrder
+        <OrderedCollectionsEditor
           ids={collections}
           onChange={(desired) => setDraft({ original: minion.collections, desired })}
         />

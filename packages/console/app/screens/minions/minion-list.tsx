@@ -2,10 +2,10 @@ import { formatName } from '@colonnade/value/json';
 import { callApi, hasPermission } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
-import { List } from '../../components/list.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { linkTo, navigate, route } from '../../lib/router.ts';
-import { HOST_FILTERS, StateCell } from './state.tsx';
+import { HOST_PRESENCE_FILTERS, StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
@@ -19,7 +19,7 @@ export function MinionList({ collection }: { collection?: string }) {
           master,
           collection,
           state,
-          ...HOST_FILTERS[host]?.query,
+          ...HOST_PRESENCE_FILTERS[host]?.query,
           cursor,
           limit: cursor ? PAGE_SIZE : '100',
         },
@@ -35,7 +35,7 @@ export function MinionList({ collection }: { collection?: string }) {
   return (
     <Await loaded={loaded} subject="the minions">
       {(minions) => (
-        <List
+        <VirtualList
           key={search}
           isPrimary
           label="Minions"
@@ -45,7 +45,7 @@ export function MinionList({ collection }: { collection?: string }) {
           onOpen={(minion) => navigate(linkTo(['minions', minion.master, minion.id]))}
         >
           {(minion) => <MinionLine minion={minion} collection={collection} />}
-        </List>
+        </VirtualList>
       )}
     </Await>
   );

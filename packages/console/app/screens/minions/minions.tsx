@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks';
 import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { hasMinionPermission } from '../../api/permissions.ts';
-import { Button, Chip, FilterInput } from '../../components/controls.tsx';
+import { Button, FilterInput, ViewFilterChip } from '../../components/controls.tsx';
 import { AccessDenied } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { MinionList } from './minion-list.tsx';
-import { PendingChip, PendingList, usePendingMinions } from './pending.tsx';
+import { PendingList, PendingMinionsFilterChip, usePendingMinions } from './pending.tsx';
 import { RegisterMinion } from './register.tsx';
 import { StateFilters } from './state.tsx';
 
@@ -48,8 +48,8 @@ function AllMinions() {
         )}
         <div class="tools spaced">
           <FilterInput label="Filter by name" />
-          <Chip label="Registered" />
-          <PendingChip pending={pending} />
+          <ViewFilterChip label="Registered" />
+          <PendingMinionsFilterChip pending={pending} />
           {canReadEstate() && (
             <select
               aria-label="Master"

@@ -4,11 +4,11 @@ import { type Inventory, rejectPendingMinion, saveMemberships } from '../../api/
 import { hasMinionPermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
-import { Details, Modal, Notice } from '../../components/modal.tsx';
+import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { formatDateTime } from '../../lib/format.ts';
 import { formatShortValue } from '../../lib/values.ts';
-import { CollectionOrder } from './collection-order.tsx';
+import { OrderedCollectionsEditor } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
 type Props = { inventory: Inventory; onClose: () => void };
@@ -20,10 +20,10 @@ export function PendingMinionDialog({ inventory, onClose }: Props) {
   return (
     <Modal label={title} onClose={onClose}>
       {!hasMinionPermission('minion:write') ? (
-        <Notice title={title} onClose={onClose}>
+        <ReadOnlyDialogBody title={title} onClose={onClose}>
           <Facts {...inventory} />
           <p class="faint">Your role does not let you accept or refuse it.</p>
-        </Notice>
+        </ReadOnlyDialogBody>
       ) : isRefusing ? (
         <Refuse inventory={inventory} onClose={onClose} />
       ) : (
@@ -51,7 +51,7 @@ function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void
       otherButton={<Button onClick={onRefuse}>Refuse…</Button>}
     >
       <Facts {...inventory} />
-      <CollectionOrder ids={collections} onChange={setCollections} />
+      <OrderedCollectionsEditor ids={collections} onChange={setCollections} />
       <MembershipPreviewList preview={preview} />
     </ConfirmForm>
   );
@@ -87,5 +87,5 @@ function Facts({ master, facts, received_by, received_at }: Inventory) {
     Properties: properties === undefined ? undefined : formatShortValue({ value: properties }),
     Sent: `${formatDateTime(received_at)} by ${received_by}`,
   };
-  return <Details rows={rows} />;
+  return <RecordFieldList rows={rows} />;
 }

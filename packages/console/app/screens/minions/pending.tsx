@@ -3,8 +3,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import type { Inventory } from '../../api/fleet.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
-import { Chip } from '../../components/controls.tsx';
-import { List } from '../../components/list.tsx';
+import { ViewFilterChip } from '../../components/controls.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
@@ -22,9 +22,10 @@ export function usePendingMinions() {
   );
 }
 
-export function PendingChip({ pending: { data, loadMore } }: { pending: PendingMinions }) {
-  if (data && loadMore) return <Chip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
-  return <Chip id="pending" label="Pending" count={data?.length} />;
+export function PendingMinionsFilterChip({ pending: { data, loadMore } }: { pending: PendingMinions }) {
+  if (data && loadMore)
+    return <ViewFilterChip id="pending" label={`Pending ${formatNumber(data.length)}+`} />;
+  return <ViewFilterChip id="pending" label="Pending" count={data?.length} />;
 }
 
 export function PendingList({ pending }: { pending: PendingMinions }) {
@@ -44,7 +45,7 @@ export function PendingList({ pending }: { pending: PendingMinions }) {
       ) : (
         <Await loaded={{ ...pending, data: rows }} subject="the pending minions">
           {(inventories) => (
-            <List
+            <VirtualList
               isPrimary
               label="Pending minions"
               rows={inventories}
@@ -52,7 +53,7 @@ export function PendingList({ pending }: { pending: PendingMinions }) {
               onOpen={setChosen}
             >
               {(inventory) => <PendingLine {...inventory} />}
-            </List>
+            </VirtualList>
           )}
         </Await>
       )}

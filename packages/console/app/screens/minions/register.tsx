@@ -7,7 +7,7 @@ import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { route } from '../../lib/router.ts';
-import { CollectionOrder } from './collection-order.tsx';
+import { OrderedCollectionsEditor } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
 const TITLE = 'Register a minion';
@@ -44,7 +44,7 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
             <TextField label="Master" value={master} onChange={setMaster} />
           )}
         </div>
-        <CollectionOrder ids={collections} onChange={setCollections} />
+        <OrderedCollectionsEditor ids={collections} onChange={setCollections} />
         {debouncedId && <MembershipPreviewList preview={preview} />}
       </ConfirmForm>
     </Modal>

@@ -20,7 +20,7 @@ export function StateFilters() {
   return (
     <>
       <FilterSelect name="state" label="State" allLabel="All states" choices={STATES} />
-      <FilterSelect name="host" label="Host" allLabel="All hosts" choices={HOST_FILTERS} />
+      <FilterSelect name="host" label="Host" allLabel="All hosts" choices={HOST_PRESENCE_FILTERS} />
     </>
   );
 }
@@ -50,7 +50,7 @@ function FilterSelect({ name, label, allLabel, choices }: FilterSelectProps) {
 }
 
 /** The values of `host` in the URL, with their queries. */
-export const HOST_FILTERS: Record<string, { label: string; query: Record<string, string> }> = {
+export const HOST_PRESENCE_FILTERS: Record<string, { label: string; query: Record<string, string> }> = {
   present: { label: 'Not gone', query: { gone: 'false' } },
   gone: { label: 'Gone', query: { gone: 'true' } },
   rekeyed: { label: 'Re-keyed', query: { rekeyed: 'true' } },
@@ -77,7 +77,7 @@ export function StateCell(minion: Minion) {
 }
 
 /** Says whether a minion has its current pillar, and if not, why. */
-export function StateLine({ master, id }: { master: string; id: string }) {
+export function PillarDeliveryStatusLine({ master, id }: { master: string; id: string }) {
   const { data: minion } = useLoad(
     (signal) => callApi('GET /masters/:master/minions/:id', { params: { master, id }, signal }),
     [master, id],

@@ -14,7 +14,7 @@ type CardProps<T> = {
 };
 
 /** Shows the first rows of a list. If one card fails to load, the others are unaffected. */
-export function Card<T>({ title, link, loaded, empty, children }: CardProps<T>) {
+export function OverviewListCard<T>({ title, link, loaded, empty, children }: CardProps<T>) {
   const { data: rows, error } = loaded ?? {};
   return (
     <section class="sheet card" aria-label={title} aria-busy={loaded !== undefined && !rows && !error}>

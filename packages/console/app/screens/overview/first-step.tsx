@@ -1,22 +1,22 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { hasPermission } from '../../api/client.ts';
 import { linkTo } from '../../lib/router.ts';
-import { findPart, PARTS } from '../system/parts.ts';
+import { getPartHealth, PART_DESCRIPTIONS } from '../system/parts.ts';
 import { linkToView } from '../system/views.ts';
 
 /** Offers the first step until a Salt master is registered. */
-export function FirstStep({ report }: { report: HealthReport | undefined }) {
-  if (report === undefined || findPart(report, 'masters').state !== 'absent') return null;
+export function RegisterFirstMasterPrompt({ report }: { report: HealthReport | undefined }) {
+  if (report === undefined || getPartHealth(report, 'masters').state !== 'absent') return null;
   return (
     <div class="sheets single">
       <section class="sheet spaced" aria-label="Get started">
         <h2>Get started</h2>
         <p>
           {hasPermission('master:write')
-            ? PARTS.masters.setup?.instructions
+            ? PART_DESCRIPTIONS.masters.setup?.instructions
             : 'Ask an admin to register a Salt master with this command.'}
         </p>
-        <code class="command">{PARTS.masters.setup?.command}</code>
+        <code class="command">{PART_DESCRIPTIONS.masters.setup?.command}</code>
         <p>
           Its minions appear when they first ask for their pillar. Meanwhile, you can{' '}
           <a href={linkTo(['collections'])}>create a pillar</a>,{' '}

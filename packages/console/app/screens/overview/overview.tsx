@@ -2,19 +2,19 @@ import type { HealthReport } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
 import { useMemo } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
-import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, PAGE_SIZE, readPages, refreshScreen, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission, listRoleCollections } from '../../api/permissions.ts';
-import { readProposalActions } from '../../api/proposals.ts';
-import { CollectionLinks, Time, UpdatesButton } from '../../components/controls.tsx';
+import { readProposalsWithUserAction } from '../../api/proposals.ts';
+import { CollectionLinks, ShowUpdatesButton, Time } from '../../components/controls.tsx';
 import { DAY_MS, formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { readActivityEntries } from '../activity/entries.ts';
 import type { ActivityEntry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { listFindings } from '../health/findings.ts';
-import { Card, MAX_CARD_ROWS } from './card.tsx';
-import { FirstStep } from './first-step.tsx';
+import { MAX_CARD_ROWS, OverviewListCard } from './card.tsx';
+import { RegisterFirstMasterPrompt } from './first-step.tsx';
 
 const POLL_INTERVAL_MS = 60_000;
 const LOOKAHEAD_DAYS = 30;
@@ -22,7 +22,7 @@ const LOOKAHEAD_DAYS = 30;
 type PendingAction = { text: string; link: string; note: string };
 
 /** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
-export function Overview({ health }: { health: LoadState<HealthReport> }) {
+export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) {
   const actions = useLoad(readPendingActions, [], POLL_INTERVAL_MS);
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
@@ -46,9 +46,9 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
           )}
         </p>
       </div>
-      <FirstStep report={health.data} />
+      <RegisterFirstMasterPrompt report={health.data} />
       <div class="sheets">
-        <Card
+        <OverviewListCard
           title="Waiting for you"
           link={linkTo(['proposals'])}
           loaded={{ ...actions, data: actions.data?.userActions }}
@@ -59,8 +59,8 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
               <a href={link}>{text}</a> <small>{note}</small>
             </li>
           )}
-        </Card>
-        <Card
+        </OverviewListCard>
+        <OverviewListCard
           title="Health"
           link={linkTo(['health'])}
           loaded={problems}
@@ -72,8 +72,8 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
               <small class="urgent">{problem?.urgency}</small>
             </li>
           )}
-        </Card>
-        <Card
+        </OverviewListCard>
+        <OverviewListCard
           title="Expires"
           link={linkTo(['health'])}
           loaded={expirations}
@@ -88,18 +88,18 @@ export function Overview({ health }: { health: LoadState<HealthReport> }) {
               <span>{text}</span> <Time at={at} format={formatDateTime} />
             </li>
           )}
-        </Card>
+        </OverviewListCard>
       </div>
       <div class="sheets changed">
-        <Card
+        <OverviewListCard
           title="Changed in the last day"
           link={linkTo(['activity'])}
           loaded={changes}
           empty="Nothing that you can see has changed."
         >
           {(entry) => <EntryLine key={entry.id} entry={entry} hasValues />}
-        </Card>
-        <UpdatesButton
+        </OverviewListCard>
+        <ShowUpdatesButton
           text={latestClock.value > shownClock && !changes.isStale && 'Something changed. Show it'}
           onShow={refreshScreen}
         />
@@ -119,7 +119,7 @@ async function readPendingActions(
   signal: AbortSignal,
 ): Promise<{ userActions: PendingAction[]; otherCount: number }> {
   const [proposals, pending] = await Promise.all([
-    readProposalActions(signal),
+    readProposalsWithUserAction(signal),
     readPendingMinionActions(signal),
   ]);
   const actions = proposals
@@ -151,7 +151,7 @@ async function readChanges(signal: AbortSignal): Promise<ActivityEntry[]> {
   if (!hasGlobalPermission('audit:read')) return await read('pillars');
   // Only an audit log in a JSON file can be searched.
   return await read('change').catch((error) =>
-    hasStatus(error, 409) ? read('pillars') : Promise.reject(error),
+    isApiErrorWithStatus(error, 409) ? read('pillars') : Promise.reject(error),
   );
 }
 

@@ -7,7 +7,7 @@ import { Button } from '../../components/controls.tsx';
 import { PillarEditor } from '../../components/editor.tsx';
 import { canRestore, RestoreForm } from '../../components/restore-form.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
-import { toPolicyDefinition } from '../../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { setQuery } from '../../lib/router.ts';
 import { Delete, Move, Rename, Seal } from './forms.tsx';
 
@@ -79,7 +79,7 @@ function listAvailableTasks(pillar: PillarVersionView): Task[] {
   const isSealable =
     !pillar.is_secret &&
     pillar.name !== 'colonnade_merge' &&
-    toPolicyDefinition(pillar.name, pillar) === undefined;
+    toPolicyDefinitionSummary(pillar.name, pillar) === undefined;
   return [
     'Change',
     ...(canRelocate && !belongsToTask ? (['Rename', 'Move'] as const) : []),

@@ -8,12 +8,12 @@ import {
   relocatePillar,
   restorePillar,
   sealPillar,
-  useImpact,
+  usePillarMinionCounts,
 } from '../../api/pillars.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { useScopeChoice } from '../../components/scope-choice.tsx';
 import { showToast } from '../../components/toast.tsx';
-import { keepDraftsInMemory } from '../../editor/drafts.ts';
+import { markDraftsAsSecret } from '../../editor/drafts.ts';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -112,7 +112,7 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const save = async (reason: string) => {
     await sealPillar(pillar, reason);
-    keepDraftsInMemory(pillar.name);
+    markDraftsAsSecret(pillar.name);
     showToast(`${formatName(pillar.name)} is now a secret.`);
     onClose();
   };
@@ -156,7 +156,7 @@ const MAX_REFERRERS_SHOWN = 10;
 
 /** Shows how many minions get the pillar, how they would be affected, and which pillars refer to its name. */
 function ImpactSummary({ pid, text }: { pid: string; text: string }) {
-  const { data } = useImpact(pid);
+  const { data } = usePillarMinionCounts(pid);
   if (data === undefined) return null;
   const { reached, overridden, used_by: referrers = [] } = data;
   return (

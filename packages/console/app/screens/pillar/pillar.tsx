@@ -5,19 +5,19 @@ import { useLoad, usePages } from '../../api/load.ts';
 import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
 import { Button, ScopeLink, Time } from '../../components/controls.tsx';
 import { EmergencyLabel } from '../../components/emergency-label.tsx';
-import { Safeguards } from '../../components/safeguards.tsx';
-import { Secret } from '../../components/secret.tsx';
+import { SafeguardsSummary } from '../../components/safeguards.tsx';
+import { RevealableSecret } from '../../components/secret.tsx';
 import { Await } from '../../components/states.tsx';
 import { ValueDiff } from '../../components/value-diff.tsx';
 import { ValueView } from '../../components/value-view.tsx';
 import { summarizeVersion } from '../../lib/changes.ts';
 import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
-import { toPolicyDefinition } from '../../lib/policies.ts';
+import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { Actions } from './actions.tsx';
-import { Reach } from './reach.tsx';
+import { ReachedMinionList } from './reach.tsx';
 
 const OPERATION_LABELS = {
   create: 'created it',
@@ -28,7 +28,7 @@ const OPERATION_LABELS = {
 };
 
 /** Shows a pillar's versions, what each one changed, and the minions that it reaches. */
-export function Pillar({ pid }: { pid: string }) {
+export function PillarScreen({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], loadMore } = loaded;
   const [current] = versions;
@@ -51,11 +51,13 @@ export function Pillar({ pid }: { pid: string }) {
               {current.op === 'delete' ? 'deleted from' : 'set for'}{' '}
               <ScopeLink pillarenv={current.pillarenv} />
             </span>
-            <span>a {toPolicyDefinition(current.name, current)?.kind ?? describeKind(current)}</span>
+            <span>a {toPolicyDefinitionSummary(current.name, current)?.kind ?? describeKind(current)}</span>
             <a href={linkTo(['activity'], { name: current.name })}>its activity</a>
           </p>
         )}
-        {current && <Safeguards key={current.pillarenv} pillarenv={current.pillarenv} name={current.name} />}
+        {current && (
+          <SafeguardsSummary key={current.pillarenv} pillarenv={current.pillarenv} name={current.name} />
+        )}
       </div>
       <Await loaded={loaded} subject="this pillar">
         {() =>
@@ -70,7 +72,7 @@ export function Pillar({ pid }: { pid: string }) {
                 selected={selected}
                 before={versions[index + 1]}
               />
-              {current.op !== 'delete' && <Reach pid={pid} name={current.name} />}
+              {current.op !== 'delete' && <ReachedMinionList pid={pid} name={current.name} />}
             </div>
           )
         }
@@ -149,7 +151,7 @@ function VersionDetail({
       </Actions>
       <h3>{isInForce ? 'Current value' : 'Value of this version'}</h3>
       {isInForce && isWholeSecret(current) ? (
-        <Secret key={current.clock} pid={pid} pillar={current} />
+        <RevealableSecret key={current.clock} pid={pid} pillar={current} />
       ) : (
         <ValueView
           key={selected.clock}

@@ -1,22 +1,22 @@
-import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
-import { useImpact } from '../../api/pillars.ts';
-import { List } from '../../components/list.tsx';
+import { usePillarMinionCounts } from '../../api/pillars.ts';
+import { VirtualList } from '../../components/list.tsx';
 import { Await } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 
 /** Lists the minions that a pillar reaches, and marks those for which another scope wins. */
-export function Reach({ pid, name }: { pid: string; name: string }) {
-  const impact = useImpact(pid).data;
+export function ReachedMinionList({ pid, name }: { pid: string; name: string }) {
+  const impact = usePillarMinionCounts(pid).data;
   const loaded = usePages(
     (cursor, signal) =>
       callApi('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_SIZE }, signal }),
     [pid],
   );
   // After a deletion, this 404 may arrive before the versions that show the deletion.
-  if (hasStatus(loaded.error, 404)) return null;
+  if (isApiErrorWithStatus(loaded.error, 404)) return null;
   const linkToMinion = (minion: { master: string; minion_id: string }) =>
     linkTo(['minions', minion.master, minion.minion_id], { key: name });
   const winners = new Map(
@@ -51,7 +51,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
       <Await loaded={loaded} subject="the minions">
         {(minions) =>
           minions.length > 0 && (
-            <List
+            <VirtualList
               phoneRowHeight="oneLine"
               isPrimary
               label="Minions"
@@ -66,7 +66,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
                   <em>{winners.get(linkToMinion(minion))}</em>
                 </div>
               )}
-            </List>
+            </VirtualList>
           )
         }
       </Await>

@@ -2,7 +2,7 @@ import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { callApi, isAdmin, withReasonHeader } from '../../api/client.ts';
 import { isTransient, refreshScreen, useAction, useLoad } from '../../api/load.ts';
-import { canAcknowledge, isCurrentUser } from '../../api/protections.ts';
+import { canAcknowledgeEmergency, isCurrentUser } from '../../api/protections.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { ActionError } from '../../components/states.tsx';
@@ -24,12 +24,12 @@ type Step = keyof typeof STEPS;
 type Props = { proposal: ProposalView; plan?: ProposalPlan; isStale?: boolean };
 
 /** The actions that the user may take on a waiting proposal. */
-export function Decisions({ proposal, plan, isStale }: Props) {
+export function ProposalDecisionButtons({ proposal, plan, isStale }: Props) {
   const { id, state, author } = proposal;
   const [pendingStep, setPendingStep] = useState<Step>();
   const { run, error, isBusy } = useAction();
   const acknowledgeCheck = useLoad(
-    () => (state === 'overridden' ? canAcknowledge(proposal) : undefined),
+    () => (state === 'overridden' ? canAcknowledgeEmergency(proposal) : undefined),
     [id],
   );
   const [isOnlyApproved, setOnlyApproved] = useState(false);

@@ -1,4 +1,4 @@
-import type { RecordRow } from '@colonnade/api-client/review-sections';
+import type { ChangedRecordRow } from '@colonnade/api-client/review-sections';
 import type { ProposalView } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 
@@ -29,7 +29,7 @@ export function describeMembershipOrMove({
   path,
   before,
   after,
-}: RecordRow['change']): string | undefined {
+}: ChangedRecordRow['change']): string | undefined {
   if (kind !== 'minion') {
     const [, name, from] = /^(.*) \(moved from (.*)\)$/u.exec(path) ?? [];
     const isMove = kind === 'pillar' && from !== undefined && before === undefined && after === undefined;

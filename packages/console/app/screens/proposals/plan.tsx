@@ -1,10 +1,15 @@
 // Styles the sections of a review. What they contain, and in which order, is the same as in the CLI.
-import type { EffectRow, RecordRow, ReviewRow, ReviewSection } from '@colonnade/api-client/review-sections';
+import type {
+  ChangedRecordRow,
+  MinionEffectRow,
+  ReviewRow,
+  ReviewSection,
+} from '@colonnade/api-client/review-sections';
 import type { ProposalPlan } from '@colonnade/contracts';
-import { type ChangeSides, describeCoverage } from '@colonnade/value/changes';
+import { type BeforeAfterOutlines, describeMinionsByCollection } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';
 import { FilterInput } from '../../components/controls.tsx';
-import { Secret } from '../../components/secret.tsx';
+import { RevealableSecret } from '../../components/secret.tsx';
 import { ValueDiff } from '../../components/value-diff.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo, route } from '../../lib/router.ts';
@@ -19,7 +24,13 @@ const LABELS: Readonly<Record<string, string>> = {
 };
 
 /** @param proposal the proposal's ID */
-export function Review({ sections, proposal }: { sections: readonly ReviewSection[]; proposal: string }) {
+export function PlanReviewSections({
+  sections,
+  proposal,
+}: {
+  sections: readonly ReviewSection[];
+  proposal: string;
+}) {
   return sections.map(({ id, title, rows, omittedCount, isAlarming }) => (
     <section key={id} class={isAlarming ? 'sheet alarming' : 'sheet'} aria-label={LABELS[id] ?? title}>
       <header>
@@ -52,12 +63,12 @@ function Row({ row, proposal }: { row: ReviewRow; proposal: string }) {
       <p>
         <b class="mono">{escapeInvisible(secret.name)}</b> in {escapeInvisible(secret.scope)}
       </p>
-      <Secret pid={secret.pid} proposal={proposal} pillar={secret} />
+      <RevealableSecret pid={secret.pid} proposal={proposal} pillar={secret} />
     </>
   );
 }
 
-function ChangedRecord({ change, sides }: RecordRow) {
+function ChangedRecord({ change, sides }: ChangedRecordRow) {
   const { op, path, scope, secret } = change;
   const sentence = describeMembershipOrMove(change);
   if (sentence !== undefined) return <p>{escapeInvisible(sentence)}</p>;
@@ -77,13 +88,20 @@ function ChangedRecord({ change, sides }: RecordRow) {
   );
 }
 
-function Values({ before, after }: ChangeSides) {
+function Values({ before, after }: BeforeAfterOutlines) {
   const oldSide = before === undefined ? undefined : { outline: before };
   const newSide = after === undefined ? undefined : { outline: after };
   return <ValueDiff before={oldSide} after={newSide} />;
 }
 
-function Effect({ path, env, affected, sides, remark, isUncertain }: EffectRow & { isUncertain?: boolean }) {
+function Effect({
+  path,
+  env,
+  affected,
+  sides,
+  remark,
+  isUncertain,
+}: MinionEffectRow & { isUncertain?: boolean }) {
   return (
     <>
       <p>
@@ -112,9 +130,9 @@ export function hasNoEffects({ effects }: ProposalPlan): boolean {
 }
 
 /** The search keeps every row that may apply to a minion, even if the row does not name it. */
-function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
+function FilteredEffects({ rows }: { rows: readonly MinionEffectRow[] }) {
   const searchTerm = route.value.query.q?.trim().toLowerCase() ?? '';
-  const isNamed = ({ affected }: EffectRow) =>
+  const isNamed = ({ affected }: MinionEffectRow) =>
     searchTerm === '' || affected.minions.some((minion) => minion.toLowerCase().includes(searchTerm));
   const matchingRows = rows.filter(isNamed);
   const uncertainRows = rows.filter(
@@ -138,9 +156,9 @@ function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
   );
 }
 
-function Minions(affected: EffectRow['affected']) {
+function Minions(affected: MinionEffectRow['affected']) {
   const { count, minions, new_minion } = affected;
-  const coverage = describeCoverage(affected);
+  const coverage = describeMinionsByCollection(affected);
   return (
     <p class="faint">
       {coverage === undefined ? formatCount(count, 'minion') : `For ${coverage}`}

@@ -1,18 +1,18 @@
-import { buildAppliedReview, buildReview } from '@colonnade/api-client/review-sections';
+import { buildAppliedReviewSections, buildReviewSections } from '@colonnade/api-client/review-sections';
 import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import { useRoleTree } from '../../api/permissions.ts';
+import { useCollectionTreeForPermissions } from '../../api/permissions.ts';
 import { Time } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
-import { Decisions } from './decisions.tsx';
+import { ProposalDecisionButtons } from './decisions.tsx';
 import { describeProposalState } from './descriptions.ts';
-import { hasNoEffects, hasUnlistedEffects, Review } from './plan.tsx';
+import { hasNoEffects, hasUnlistedEffects, PlanReviewSections } from './plan.tsx';
 
 const END_STATE_LABELS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
 const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {
@@ -22,7 +22,7 @@ const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {
 };
 
 /** Shows what a proposal would do now, who has approved that plan, and the actions available to the user. */
-export function Proposal({ id }: { id: string }) {
+export function ProposalScreen({ id }: { id: string }) {
   const loaded = useLoad((signal) => callApi('GET /proposals/:id', { params: { id }, signal }), [id]);
   const proposal = loaded.data;
   const isOpen = proposal?.state === 'open';
@@ -41,7 +41,9 @@ export function Proposal({ id }: { id: string }) {
           {proposal ? escapeInvisible(proposal.reason) : id}
         </h1>
         {proposal && <Facts proposal={proposal} />}
-        {proposal && isUndecided && <Decisions proposal={proposal} plan={plan.data} isStale={plan.isStale} />}
+        {proposal && isUndecided && (
+          <ProposalDecisionButtons proposal={proposal} plan={plan.data} isStale={plan.isStale} />
+        )}
       </div>
       <Await loaded={loaded} subject="this proposal">
         {(loadedProposal) =>
@@ -83,8 +85,11 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
   const { id, changes, changes_more } = proposal;
   // A stale plan lists no changes, so fall back to the proposal's own list.
   const buildSections = (plan: ProposalPlan) =>
-    buildReview(plan.changes.length > 0 ? plan : { ...plan, changes, changes_more }, 'It cannot be applied');
-  useRoleTree();
+    buildReviewSections(
+      plan.changes.length > 0 ? plan : { ...plan, changes, changes_more },
+      'It cannot be applied',
+    );
+  useCollectionTreeForPermissions();
   return (
     <div class="review" aria-busy={loaded.isStale}>
       <Await loaded={loaded} subject="the plan">
@@ -92,7 +97,7 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
           <>
             <div class="sheets">
               <Warnings proposal={proposal} plan={plan} />
-              <Review sections={buildSections(plan)} proposal={id} />
+              <PlanReviewSections sections={buildSections(plan)} proposal={id} />
               {hasNoEffects(plan) && !hasUnlistedEffects(plan) && (
                 <p class="faint">No minion's pillar would change.</p>
               )}
@@ -110,7 +115,9 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
 
 function PastProposal({ proposal }: { proposal: ProposalView }) {
   const { id, state, ended, written, approvals, changes, changes_more } = proposal;
-  const sections = written ? buildAppliedReview(written) : buildReview({ changes, changes_more });
+  const sections = written
+    ? buildAppliedReviewSections(written)
+    : buildReviewSections({ changes, changes_more });
   return (
     <div class="review">
       <div class="sheets">
@@ -127,7 +134,7 @@ function PastProposal({ proposal }: { proposal: ProposalView }) {
             This was saved as an emergency change, without approvals. An approver must acknowledge it.
           </p>
         )}
-        <Review sections={sections} proposal={id} />
+        <PlanReviewSections sections={sections} proposal={id} />
       </div>
       {approvals.length > 0 && <Approvals proposal={proposal} />}
     </div>

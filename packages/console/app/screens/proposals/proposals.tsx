@@ -1,18 +1,18 @@
 import type { ProposalView } from '@colonnade/contracts';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { readWaitingProposals } from '../../api/proposals.ts';
 import { FilterInput, Time } from '../../components/controls.tsx';
-import { List } from '../../components/list.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate, route } from '../../lib/router.ts';
 import { describeProposalState, summarizeProposal } from './descriptions.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
-export function Proposals() {
+export function ProposalsScreen() {
   const waiting = useLoad(readWaitingProposals, []);
   const allProposals = usePages(
     (cursor, signal) => callApi('GET /proposals', { query: { cursor }, signal }),
@@ -46,7 +46,7 @@ export function Proposals() {
         </div>
       </div>
       <div class="table wide">
-        {hasStatus(loaded.error, 404) ? (
+        {isApiErrorWithStatus(loaded.error, 404) ? (
           <EmptyState title="This pillar-api does not support proposals">
             <p>Proposals require a later release. Everything else works.</p>
           </EmptyState>
@@ -81,7 +81,7 @@ function Rows({ proposals, loadMore, isFiltered }: RowsProps) {
     );
   }
   return (
-    <List
+    <VirtualList
       isPrimary
       label="Proposals"
       rows={proposals}
@@ -100,6 +100,6 @@ function Rows({ proposals, loadMore, isFiltered }: RowsProps) {
           </span>
         </div>
       )}
-    </List>
+    </VirtualList>
   );
 }

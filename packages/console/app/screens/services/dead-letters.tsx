@@ -10,7 +10,7 @@ import { Panel, Table } from '../../components/table.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
+import { EventDialog, formatEventAttribute, OpenEventButton } from './event.tsx';
 
 type DeadLetter = ListItem<'GET /services/:id/dead-letters'>;
 type LetterSelection = DeadLetter | 'all';
@@ -75,7 +75,7 @@ function Letters({ service: id, count }: Props) {
             rows={rows}
             columns={{
               Event: (letter) => (
-                <EventName event={letter.event} onOpen={() => setDialog({ openLetter: letter })} />
+                <OpenEventButton event={letter.event} onOpen={() => setDialog({ openLetter: letter })} />
               ),
               Reason: (letter) => <span class="urgent">{letter.reason}</span>,
               Attempts: (letter) => letter.attempts,

@@ -2,7 +2,7 @@ import { formatName, isMapping, type Value, type ValueObject } from '@colonnade/
 import type { ComponentChildren } from 'preact';
 import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
-import { Details, Modal, Notice } from '../../components/modal.tsx';
+import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { formatJson } from '../../lib/values.ts';
 
 /** A refused body may be any JSON, so no attribute can be taken for granted. */
@@ -12,7 +12,7 @@ export function formatEventAttribute(event: Value, name: string): string {
 }
 
 /** An event's ID, which opens the event, above its type. */
-export function EventName({ event, onOpen }: { event: Value; onOpen: () => void }) {
+export function OpenEventButton({ event, onOpen }: { event: Value; onOpen: () => void }) {
   return (
     <div>
       <Button class="link mono" onClick={onOpen}>
@@ -36,7 +36,7 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
   const { data, ...attributes } = fields;
   return (
     <Modal label={title} onClose={onClose}>
-      <Notice
+      <ReadOnlyDialogBody
         title={title}
         onClose={onClose}
         otherButton={
@@ -46,7 +46,7 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
           </>
         }
       >
-        <Details
+        <RecordFieldList
           rows={{
             Type: formatEventAttribute(event, 'type'),
             Subject: formatEventAttribute(event, 'subject'),
@@ -58,7 +58,7 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
           <summary class="is">All attributes</summary>
           <Json value={attributes} />
         </details>
-      </Notice>
+      </ReadOnlyDialogBody>
     </Modal>
   );
 }

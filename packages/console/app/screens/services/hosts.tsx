@@ -4,11 +4,11 @@ import { Await } from '../../components/states.tsx';
 import { Panel } from '../../components/table.tsx';
 import { formatAgo } from '../../lib/format.ts';
 import { StatusBadge } from '../system/status-badge.tsx';
-import type { Status } from '../system/tone.ts';
+import type { BadgeStatus } from '../system/tone.ts';
 import { LIST_POLL_INTERVAL_MS } from './services.tsx';
 
 /** The hosts that may act as a service. Colonnade knows them only by their enrollments. */
-export function Hosts({ service: id }: { service: string }) {
+export function EnrolledHostsPanel({ service: id }: { service: string }) {
   const loaded = useLoad(
     (signal) => callApi('GET /services/:id/enrolments', { params: { id }, signal }),
     [id],
@@ -40,7 +40,7 @@ export function Hosts({ service: id }: { service: string }) {
 function describeHost({
   last_used_at: lastUsedAt,
   expires_at: expiresAt,
-}: ListItem<'GET /services/:id/enrolments'>): Status {
+}: ListItem<'GET /services/:id/enrolments'>): BadgeStatus {
   if (lastUsedAt !== null) return { tone: 'working', text: `Enrolled, got a token ${formatAgo(lastUsedAt)}` };
   if (expiresAt === null) return { tone: 'unknown', text: 'No use recorded' };
   return Date.parse(expiresAt) < Date.now()

@@ -32,11 +32,14 @@ export async function readServices(
   const services = await readPages((cursor) =>
     callApi('GET /services', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
-  return await Promise.all(services.filter(filter).map((service) => withInbox(service, signal)));
+  return await Promise.all(services.filter(filter).map((service) => fetchAndAttachInbox(service, signal)));
 }
 
 /** The services are still listed while the exchange is down. */
-export async function withInbox(service: ServiceWithInbox, signal: AbortSignal): Promise<ServiceWithInbox> {
+export async function fetchAndAttachInbox(
+  service: ServiceWithInbox,
+  signal: AbortSignal,
+): Promise<ServiceWithInbox> {
   if (service.subscription === undefined) return service;
   try {
     return {

@@ -8,7 +8,7 @@ import { Panel, Table } from '../../components/table.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
-import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
+import { EventDialog, formatEventAttribute, OpenEventButton } from './event.tsx';
 
 type RefusedEvent = ListItem<'GET /services/:id/refusals'>;
 type Props = { service: string; search: string };
@@ -69,7 +69,7 @@ function RecentEvents({ service: id, search }: Props) {
               title="Recent events"
               rows={rows}
               columns={{
-                Event: (row) => <EventName event={row.event} onOpen={() => setSelected(row)} />,
+                Event: (row) => <OpenEventButton event={row.event} onOpen={() => setSelected(row)} />,
                 Subject: (row) => formatEventAttribute(row.event, 'subject'),
                 Stored: (row) => <Time at={row.stored_at} format={formatAgo} />,
               }}
@@ -116,7 +116,9 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
               title="Refused events"
               rows={rows.slice(0, limit)}
               columns={{
-                Event: (refusal) => <EventName event={refusal.event} onOpen={() => setSelected(refusal)} />,
+                Event: (refusal) => (
+                  <OpenEventButton event={refusal.event} onOpen={() => setSelected(refusal)} />
+                ),
                 Reason,
                 When: (refusal) => <Time at={refusal.at} format={formatAgo} />,
               }}

@@ -2,7 +2,7 @@ import type { HealthReport } from '@colonnade/contracts';
 import { matchesEvent } from '@colonnade/contracts/event-names';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { Details } from '../../components/modal.tsx';
+import { RecordFieldList } from '../../components/modal.tsx';
 import { Await } from '../../components/states.tsx';
 import { Panel, Table } from '../../components/table.tsx';
 import { formatAgo, formatDateTime, formatNumber } from '../../lib/format.ts';
@@ -10,23 +10,24 @@ import { listFindings } from '../health/findings.ts';
 import { Problems } from '../health/problems.tsx';
 import { linkToView } from '../system/views.ts';
 import { DeadLetters } from './dead-letters.tsx';
-import { Hosts } from './hosts.tsx';
+import { EnrolledHostsPanel } from './hosts.tsx';
 import {
   describeBacklog,
   describeInboxError,
+  fetchAndAttachInbox,
   readServices,
   type ServiceWithInbox,
-  withInbox,
 } from './inboxes.ts';
 import { PublishedEvents } from './published.tsx';
-import { DeadLetterCount, LIST_POLL_INTERVAL_MS, WaitingCount } from './services.tsx';
+import { DeadLetterCount, EventBacklogCount, LIST_POLL_INTERVAL_MS } from './services.tsx';
 
 const POLL_INTERVAL_MS = 5000;
 
 /** One service: what it published, what it failed to receive, its subscribers and its hosts. */
 export function ServiceDetail({ id, report }: { id: string; report: HealthReport | undefined }) {
   const loaded = useLoad(
-    async (signal) => await withInbox(await callApi('GET /services/:id', { params: { id }, signal }), signal),
+    async (signal) =>
+      await fetchAndAttachInbox(await callApi('GET /services/:id', { params: { id }, signal }), signal),
     [id],
     POLL_INTERVAL_MS,
   );
@@ -48,7 +49,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
               {service.subscription && <Subscription {...service} />}
               {service.types.length > 0 && <Subscribers {...service} />}
               {service.types.length > 0 && <Types {...service} />}
-              <Hosts service={id} />
+              <EnrolledHostsPanel service={id} />
             </div>
           </div>
         )}
@@ -61,7 +62,7 @@ function Subscription(service: ServiceWithInbox) {
   const { subscription, inbox } = service;
   return (
     <Panel title="Subscription">
-      <Details
+      <RecordFieldList
         rows={{
           Receives: subscription?.events.join(', '),
           Webhook: getOrigin(subscription?.webhook),
@@ -110,7 +111,7 @@ function Subscribers({ id, types, etag }: ServiceWithInbox) {
                     <small class="below mono">{listMatchingPatterns(subscriber).join(', ')}</small>
                   </>
                 ),
-                Waiting: WaitingCount,
+                Waiting: EventBacklogCount,
                 'Dead letters': DeadLetterCount,
               }}
             />

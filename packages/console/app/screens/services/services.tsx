@@ -34,7 +34,7 @@ export function Services() {
               Service: ({ id }) => <a href={linkToView('events', id)}>{id}</a>,
               Publishes: (service) => <code>{formatEventTypes(service)}</code>,
               Receives: (service) => <code>{service.subscription?.events.join(', ')}</code>,
-              Waiting: WaitingCount,
+              Waiting: EventBacklogCount,
               'Dead letters': DeadLetterCount,
               'Last error': describeInboxError,
             }}
@@ -45,7 +45,7 @@ export function Services() {
   );
 }
 
-export function WaitingCount(service: ServiceWithInbox) {
+export function EventBacklogCount(service: ServiceWithInbox) {
   const text = describeBacklog(service);
   return service.inbox?.is_full ? <b class="urgent">{text}</b> : text;
 }

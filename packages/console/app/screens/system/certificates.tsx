@@ -1,16 +1,16 @@
-import type { HealthReport, TlsReport } from '@colonnade/contracts';
-import { Details } from '../../components/modal.tsx';
+import type { HealthReport, IngressTlsReport } from '@colonnade/contracts';
+import { RecordFieldList } from '../../components/modal.tsx';
 import { Table } from '../../components/table.tsx';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
-import { findPart } from './parts.ts';
-import { describeNode, describeRotation } from './rotation-state.ts';
+import { getPartHealth } from './parts.ts';
+import { getNodeRotationStatus, getTlsRotationStatus } from './rotation-state.ts';
 import { StatusBadge } from './status-badge.tsx';
 
 /** Each IngressTLS, with its Secrets and the progress of its nodes. */
-export function Certificates({ report }: { report: HealthReport }) {
+export function CertificateRotationsView({ report }: { report: HealthReport }) {
   const { rotations } = report;
   if (rotations === undefined) return null;
-  const isUncertain = findPart(report, 'tls-rotator').note !== undefined;
+  const isUncertain = getPartHealth(report, 'tls-rotator').note !== undefined;
   return (
     <div class="sheets single">
       {rotations.length === 0 && (
@@ -27,9 +27,9 @@ export function Certificates({ report }: { report: HealthReport }) {
   );
 }
 
-function Rotation({ rotation, isUncertain }: { rotation: TlsReport; isUncertain: boolean }) {
+function Rotation({ rotation, isUncertain }: { rotation: IngressTlsReport; isUncertain: boolean }) {
   const { name, source, conditions, targets, failures, nodes, drop_old_at: dropAt } = rotation;
-  const { tone, text } = describeRotation(rotation);
+  const { tone, text } = getTlsRotationStatus(rotation);
   const ready = conditions.find(({ type }) => type === 'Ready');
   const counts = Object.entries(targets).flatMap(([state, count]) => (count > 0 ? `${count} ${state}` : []));
   return (
@@ -42,7 +42,7 @@ function Rotation({ rotation, isUncertain }: { rotation: TlsReport; isUncertain:
           <StatusBadge tone={tone} text={text} />
         )}
       </h2>
-      <Details
+      <RecordFieldList
         rows={{
           Status: ready && [ready.reason, ready.message].filter(Boolean).join(': '),
           Source: `${source.namespace}/${source.name}`,
@@ -59,7 +59,7 @@ function Rotation({ rotation, isUncertain }: { rotation: TlsReport; isUncertain:
           columns={{
             Node: (node) => node.name,
             Address: (node) => node.address,
-            Phase: (node) => <StatusBadge {...describeNode(rotation, node)} />,
+            Phase: (node) => <StatusBadge {...getNodeRotationStatus(rotation, node)} />,
             Message: (node) => node.message,
             'Last finished': (node) => node.finished_at && formatAgo(node.finished_at),
           }}

@@ -1,9 +1,9 @@
 import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import { useMemo, useRef } from 'preact/hooks';
 import { formatAgo, formatCount, formatNumber } from '../../lib/format.ts';
-import { findPart, PARTS } from './parts.ts';
+import { getPartHealth, PART_DESCRIPTIONS } from './parts.ts';
 import { listUnfinishedRotations } from './rotation-state.ts';
-import { PartState } from './status-badge.tsx';
+import { PartStateBadge } from './status-badge.tsx';
 import { addSample, computeCounterGrowth } from './traffic.ts';
 import { linkToView } from './views.ts';
 
@@ -75,7 +75,7 @@ export function Diagram({ report }: { report: HealthReport }) {
     return samplesRef.current;
   }, [report]);
   const getWireClass = ({ ends, measuredBy }: Wire) => {
-    if (ends.some((name) => ['absent', 'down'].includes(findPart(report, name).state))) return 'cut';
+    if (ends.some((name) => ['absent', 'down'].includes(getPartHealth(report, name).state))) return 'cut';
     return measuredBy && computeCounterGrowth(samples, measuredBy) ? 'moving' : '';
   };
   return (
@@ -92,7 +92,7 @@ export function Diagram({ report }: { report: HealthReport }) {
         {(Object.keys(GRID_AREAS) as PartName[]).map((name) => (
           <Box
             key={name}
-            part={findPart(report, name)}
+            part={getPartHealth(report, name)}
             report={report}
             growth={computeCounterGrowth(samples, name)}
           />
@@ -115,7 +115,7 @@ export function Diagram({ report }: { report: HealthReport }) {
 
 function Box({ part, report, growth }: { part: HealthPart; report: HealthReport; growth: number }) {
   const { name, state, count } = part;
-  const { title, role, view, unit, setup } = PARTS[name];
+  const { title, role, view, unit, setup } = PART_DESCRIPTIONS[name];
   const processes = report.services.filter((service) => service.name === name).length;
   const isService = WIRES.some(({ ends }) => ends[0] === name && ends[1] === 'nats');
   return (
@@ -128,7 +128,7 @@ function Box({ part, report, growth }: { part: HealthPart; report: HealthReport;
         {title} {processes > 1 && <small>× {processes}</small>}
       </b>
       <small class="role">{role}</small>
-      <PartState name={name} state={state} />
+      <PartStateBadge name={name} state={state} />
       <small class="count">
         {state === 'absent' && setup?.hint}
         {state !== 'absent' &&

@@ -10,7 +10,7 @@ import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { readActivityEntries } from '../activity/entries.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
-import { Card } from '../overview/card.tsx';
+import { OverviewListCard } from '../overview/card.tsx';
 
 const POLL_INTERVAL_MS = 3000;
 
@@ -105,7 +105,7 @@ function LatestRuns({ last }: { last: string | null }) {
   return (
     <div class="sheets single">
       {lists.map(({ title, show, loaded }) => (
-        <Card
+        <OverviewListCard
           key={show}
           title={title}
           link={linkTo(['activity'], { show })}
@@ -113,7 +113,7 @@ function LatestRuns({ last }: { last: string | null }) {
           empty="None yet."
         >
           {(entry) => <EntryLine key={entry.id} entry={entry} hasValues={false} />}
-        </Card>
+        </OverviewListCard>
       ))}
     </div>
   );

@@ -11,7 +11,7 @@ type PartDescription = {
   setup?: { hint: string; instructions: string; command: string };
 };
 
-export const PARTS: Record<PartName, PartDescription> = {
+export const PART_DESCRIPTIONS: Record<PartName, PartDescription> = {
   masters: {
     title: 'Salt masters',
     role: 'Ask for pillars',
@@ -68,6 +68,6 @@ export const PARTS: Record<PartName, PartDescription> = {
 };
 
 /** During an upgrade, an older pillar-api reports no parts, so nothing is known about them. */
-export function findPart({ parts }: HealthReport, name: PartName): HealthPart {
+export function getPartHealth({ parts }: HealthReport, name: PartName): HealthPart {
   return parts?.find((part) => part.name === name) ?? { name, state: 'unknown', problems: [] };
 }

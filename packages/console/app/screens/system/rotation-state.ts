@@ -1,7 +1,7 @@
-import type { TlsReport } from '@colonnade/contracts';
-import type { Status } from './tone.ts';
+import type { IngressTlsReport } from '@colonnade/contracts';
+import type { BadgeStatus } from './tone.ts';
 
-const PHASES: Record<string, Status> = {
+const PHASES: Record<string, BadgeStatus> = {
   Pending: { tone: 'idle', text: 'Pending' },
   Waiting: { tone: 'idle', text: 'Waiting' },
   Writing: { tone: 'busy', text: 'Writing the CA' },
@@ -16,7 +16,7 @@ const PHASES: Record<string, Status> = {
 };
 
 /** Sums up an IngressTLS. A status that describes an earlier spec proves nothing about the current one. */
-export function describeRotation(rotation: TlsReport): Status {
+export function getTlsRotationStatus(rotation: IngressTlsReport): BadgeStatus {
   const findCondition = (conditionType: string) =>
     rotation.conditions.find(({ type }) => type === conditionType);
   const ready = findCondition('Ready');
@@ -36,16 +36,16 @@ export function describeRotation(rotation: TlsReport): Status {
 }
 
 /** Before 0.5.0, tls-rotator left a node `Done` from its previous rollout until its turn came in the current one. */
-export function describeNode(
-  { conditions }: TlsReport,
-  { phase, finished_at }: Pick<TlsReport['nodes'][number], 'phase' | 'finished_at'>,
-): Status {
+export function getNodeRotationStatus(
+  { conditions }: IngressTlsReport,
+  { phase, finished_at }: Pick<IngressTlsReport['nodes'][number], 'phase' | 'finished_at'>,
+): BadgeStatus {
   const rollout = conditions.find(({ type, status }) => type === 'APIServersRotated' && status === 'False');
   if (phase === 'Done' && rollout && !(Date.parse(finished_at) > Date.parse(rollout.since)))
     return { tone: 'idle', text: 'Unchanged so far' };
   return PHASES[phase] ?? { tone: 'unknown', text: phase };
 }
 
-export function listUnfinishedRotations(rotations: readonly TlsReport[] = []): TlsReport[] {
-  return rotations.filter((rotation) => describeRotation(rotation).tone === 'busy');
+export function listUnfinishedRotations(rotations: readonly IngressTlsReport[] = []): IngressTlsReport[] {
+  return rotations.filter((rotation) => getTlsRotationStatus(rotation).tone === 'busy');
 }

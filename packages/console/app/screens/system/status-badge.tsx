@@ -23,7 +23,7 @@ export function StatusBadge({ tone, text = TONES[tone].text }: { tone: Tone; tex
   );
 }
 
-export function PartState({ name, state }: Pick<HealthPart, 'name' | 'state'>) {
+export function PartStateBadge({ name, state }: Pick<HealthPart, 'name' | 'state'>) {
   return (
     <StatusBadge
       tone={state}

@@ -1,16 +1,18 @@
 import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import { Icon } from '../../components/icon.tsx';
 import { formatAgo, formatCount } from '../../lib/format.ts';
-import { buildViewRemedy, listFindings } from '../health/findings.ts';
+import { listFindings, toSystemViewRemedyPage } from '../health/findings.ts';
 import { Problems, RemedyLink } from '../health/problems.tsx';
-import { findPart, PARTS } from './parts.ts';
-import { PartState } from './status-badge.tsx';
+import { getPartHealth, PART_DESCRIPTIONS } from './parts.ts';
+import { PartStateBadge } from './status-badge.tsx';
 import { linkToView, type ViewId } from './views.ts';
 
 /** The states and problems of the parts whose boxes lead to this view. */
-export function Summary({ report, view }: { report: HealthReport; view: ViewId }) {
-  const names = (Object.keys(PARTS) as PartName[]).filter((name) => PARTS[name].view === view);
-  const parts = names.map((name) => findPart(report, name));
+export function PartHealthSummary({ report, view }: { report: HealthReport; view: ViewId }) {
+  const names = (Object.keys(PART_DESCRIPTIONS) as PartName[]).filter(
+    (name) => PART_DESCRIPTIONS[name].view === view,
+  );
+  const parts = names.map((name) => getPartHealth(report, name));
   const findings = listFindings(report).filter(
     (finding) => finding.view === view || finding.remedy?.link === linkToView(view),
   );
@@ -34,10 +36,10 @@ export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport
       <li key={name} class="soon">
         <Icon name="soon" />
         <div>
-          <h2>{PARTS[name].title} needs attention</h2>
+          <h2>{PART_DESCRIPTIONS[name].title} needs attention</h2>
           <p>{note}</p>
         </div>
-        <RemedyLink remedy={buildViewRemedy(PARTS[name].view)} />
+        <RemedyLink remedy={toSystemViewRemedyPage(PART_DESCRIPTIONS[name].view)} />
       </li>
     ));
 }
@@ -49,12 +51,12 @@ function PartCard({
   part: HealthPart;
   report: HealthReport;
 }) {
-  const { title, role, unit, setup } = PARTS[name];
+  const { title, role, unit, setup } = PART_DESCRIPTIONS[name];
   const processes = report.services.filter((service) => service.name === name);
   return (
     <section class="sheet spaced" aria-label={title}>
       <h2>
-        {title} <PartState name={name} state={state} />
+        {title} <PartStateBadge name={name} state={state} />
       </h2>
       <p class="faint">
         {role}. {unit && count !== undefined && `${formatCount(count, unit)} so far.`}

@@ -3,16 +3,16 @@ import type { ComponentChildren } from 'preact';
 import { type LoadState, useLoad } from '../../api/load.ts';
 import { Await } from '../../components/states.tsx';
 import { listFindings } from '../health/findings.ts';
-import { describeHealth, Health } from '../health/health.tsx';
+import { formatHealthHeadline, Health } from '../health/health.tsx';
 import { Problems } from '../health/problems.tsx';
 import { Services } from '../services/services.tsx';
 import { AuditBackends } from './audit.tsx';
-import { Certificates } from './certificates.tsx';
+import { CertificateRotationsView } from './certificates.tsx';
 import { Diagram } from './diagram.tsx';
 import { SystemFrame } from './frame.tsx';
 import { Generations } from './generations.tsx';
-import { EarlyWarnings, Summary } from './summary.tsx';
-import { Keys, Masters, Store, Streams } from './table-views.tsx';
+import { EarlyWarnings, PartHealthSummary } from './summary.tsx';
+import { EstateStoreView, KmsKeysView, MastersView, NatsStreamsView } from './table-views.tsx';
 import { TaskDetail } from './task.tsx';
 import { Tasks } from './tasks.tsx';
 import type { ViewId } from './views.ts';
@@ -20,12 +20,12 @@ import type { ViewId } from './views.ts';
 type SystemProps = { view: ViewId; item: string | undefined; health: LoadState<HealthReport> };
 
 /** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
-export function System({ view, item, health }: SystemProps) {
+export function SystemScreen({ view, item, health }: SystemProps) {
   if (view === 'tasks' && item) return <TaskDetail key={item} id={item} />;
   if (view === 'events' && item) return <ServicePage key={item} id={item} report={health.data} />;
   if (view === 'health') {
     return (
-      <SystemFrame view={view} title={describeHealth(health.data)} checkedAt={health.data?.at}>
+      <SystemFrame view={view} title={formatHealthHeadline(health.data)} checkedAt={health.data?.at}>
         <Health report={health} />
       </SystemFrame>
     );
@@ -42,7 +42,7 @@ export function System({ view, item, health }: SystemProps) {
       <Await loaded={health} subject="the state of the system">
         {(report) => (
           <>
-            {view !== 'diagram' && <Summary report={report} view={view} />}
+            {view !== 'diagram' && <PartHealthSummary report={report} view={view} />}
             {renderView(view, report)}
           </>
         )}
@@ -81,14 +81,14 @@ function renderView(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthRep
     case 'audit':
       return <AuditBackends report={report} />;
     case 'certificates':
-      return <Certificates report={report} />;
+      return <CertificateRotationsView report={report} />;
     case 'masters':
-      return <Masters report={report} />;
+      return <MastersView report={report} />;
     case 'keys':
-      return <Keys />;
+      return <KmsKeysView />;
     case 'api':
-      return <Store report={report} />;
+      return <EstateStoreView report={report} />;
     case 'nats':
-      return <Streams report={report} />;
+      return <NatsStreamsView report={report} />;
   }
 }

@@ -10,7 +10,7 @@ import { StatusBadge } from './status-badge.tsx';
 
 type Props = { report: HealthReport };
 
-export function Masters({ report }: Props) {
+export function MastersView({ report }: Props) {
   const counts = useLoad((signal) => callApi('GET /counts', { signal }), []);
   const { last_served_at: _, ...states } = report.minions ?? {};
   return (
@@ -38,7 +38,7 @@ export function Masters({ report }: Props) {
   );
 }
 
-export function Keys() {
+export function KmsKeysView() {
   const keys = useLoad((signal) => callApi('GET /keys', { signal }), []);
   return (
     <Await loaded={keys} subject="the keys">
@@ -60,7 +60,7 @@ export function Keys() {
   );
 }
 
-export function Streams({ report: { streams, readers } }: Props) {
+export function NatsStreamsView({ report: { streams, readers } }: Props) {
   return (
     <div class="sheets">
       <TableCard
@@ -88,7 +88,7 @@ export function Streams({ report: { streams, readers } }: Props) {
   );
 }
 
-export function Store({ report }: Props) {
+export function EstateStoreView({ report }: Props) {
   return (
     <div class="sheets">
       <Members report={report} kinds={['MongoDB']} />

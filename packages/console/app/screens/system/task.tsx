@@ -3,8 +3,8 @@ import { formatName } from '@colonnade/value/json';
 import { type ApiResponse, callApi } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { CopyButton } from '../../components/copy.tsx';
-import { Details } from '../../components/modal.tsx';
-import { Secret } from '../../components/secret.tsx';
+import { RecordFieldList } from '../../components/modal.tsx';
+import { RevealableSecret } from '../../components/secret.tsx';
 import { Await } from '../../components/states.tsx';
 import { Panel, TableCard } from '../../components/table.tsx';
 import { ValueView } from '../../components/value-view.tsx';
@@ -13,7 +13,7 @@ import { linkTo } from '../../lib/router.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { ReferenceTargets } from '../pillar/pillar.tsx';
 import { SystemFrame } from './frame.tsx';
-import { TASK_POLL_INTERVAL_MS, TaskState } from './tasks.tsx';
+import { TASK_POLL_INTERVAL_MS, TaskStateBadge } from './tasks.tsx';
 
 type Task = ApiResponse<'GET /tasks/:task_id'>;
 
@@ -34,8 +34,8 @@ export function TaskDetail({ id }: { id: string }) {
               {task.live && <Pillarenv text={`auto,${task.pillarenv}`} />}
             </div>
             <div>
-              <Panel title="Task" tools={<TaskState {...task} />}>
-                <Details
+              <Panel title="Task" tools={<TaskStateBadge {...task} />}>
+                <RecordFieldList
                   rows={{
                     ID: task.id,
                     'Created by': task.created_by,
@@ -95,7 +95,7 @@ function TaskPillar({ pillar }: { pillar: PillarView }) {
       </dt>
       <dd>
         {isWholeSecret(pillar) ? (
-          <Secret pid={pid} pillar={pillar} />
+          <RevealableSecret pid={pid} pillar={pillar} />
         ) : (
           <ValueView
             holder={pillar}

@@ -1,19 +1,19 @@
 import { formatName } from '@colonnade/value/json';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, useLoad } from '../../api/load.ts';
-import { Chip, Time } from '../../components/controls.tsx';
+import { Time, ViewFilterChip } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { TableCard } from '../../components/table.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { StatusBadge } from './status-badge.tsx';
-import type { Status } from './tone.ts';
+import type { BadgeStatus } from './tone.ts';
 import { linkToView } from './views.ts';
 
 type Task = ListItem<'GET /tasks'>;
 
 export const TASK_POLL_INTERVAL_MS = 15_000;
-const STATES: Record<Task['state'], Status> = {
+const STATES: Record<Task['state'], BadgeStatus> = {
   created: { tone: 'idle', text: 'Created' },
   running: { tone: 'busy', text: 'Running' },
   succeeded: { tone: 'working', text: 'Succeeded' },
@@ -39,9 +39,9 @@ export function Tasks() {
   return (
     <>
       <div class="row above">
-        <Chip label="All" />
+        <ViewFilterChip label="All" />
         {Object.entries(STATES).map(([id, { text }]) => (
-          <Chip key={id} id={id} label={text} />
+          <ViewFilterChip key={id} id={id} label={text} />
         ))}
       </div>
       <Await loaded={tasks} subject="the tasks">
@@ -60,7 +60,7 @@ export function Tasks() {
               columns={{
                 Template: (task) => <a href={linkToView('tasks', task.id)}>{formatName(task.tpl_id)}</a>,
                 ID: (task) => <code>{task.id}</code>,
-                State: (task) => <TaskState {...task} />,
+                State: (task) => <TaskStateBadge {...task} />,
                 For: describeTargets,
                 'Created by': (task) => formatName(task.created_by),
                 Created: (task) => <Time at={task.created_at} />,
@@ -75,7 +75,7 @@ export function Tasks() {
 }
 
 /** A task that has expired keeps its last state, although its pillars are no longer served. */
-export function TaskState({ state, live, ended_at }: Task) {
+export function TaskStateBadge({ state, live, ended_at }: Task) {
   return !live && ended_at === null ? (
     <StatusBadge tone="absent" text="Expired" />
   ) : (

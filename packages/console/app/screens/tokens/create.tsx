@@ -9,7 +9,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
 import { CheckboxGroup, TextField } from '../../components/form-fields.tsx';
-import { Details, Modal, Notice } from '../../components/modal.tsx';
+import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { DAY_MS, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { formatRoles } from '../../lib/roles.ts';
@@ -128,7 +128,7 @@ function CreatedTokenNotice({ created, onClose }: { created: CreatedToken; onClo
   const { token, sub, expires_at } = created;
   useLayoutEffect(() => focusOn('dialog .copy'), []);
   return (
-    <Notice title={`Token for ${formatName(sub)}`} onClose={onClose}>
+    <ReadOnlyDialogBody title={`Token for ${formatName(sub)}`} onClose={onClose}>
       <p>Copy it now. Colonnade stores only its hash and cannot show it again.</p>
       <div class="secret">
         <p class="big block mono" translate={false}>
@@ -136,9 +136,9 @@ function CreatedTokenNotice({ created, onClose }: { created: CreatedToken; onClo
         </p>
         <CopyButton text={() => token} label="Copy the token" />
       </div>
-      <Details
+      <RecordFieldList
         rows={{ Roles: formatRoles(created), Expires: expires_at ? formatDateTime(expires_at) : 'never' }}
       />
-    </Notice>
+    </ReadOnlyDialogBody>
   );
 }

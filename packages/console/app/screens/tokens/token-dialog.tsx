@@ -4,7 +4,7 @@ import { callApi, type ListItem, user, withReasonHeader } from '../../api/client
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
-import { Details, Modal, Notice } from '../../components/modal.tsx';
+import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { formatDateTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
@@ -38,7 +38,7 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
           {isCurrentToken(token) && <p class="alarm">You are using it here. Deleting it signs you out.</p>}
         </ConfirmForm>
       ) : (
-        <Notice title={`The ${name}`} onClose={onClose} otherButton={button}>
+        <ReadOnlyDialogBody title={`The ${name}`} onClose={onClose} otherButton={button}>
           <Facts token={token} />
           {isSelfDeletion && (
             <p class="alarm">
@@ -46,7 +46,7 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
               admin token to delete it.
             </p>
           )}
-        </Notice>
+        </ReadOnlyDialogBody>
       )}
     </Modal>
   );
@@ -63,5 +63,5 @@ function Facts({ token }: { token: Token }) {
     'Last used': last_used_at ? formatDateTime(last_used_at) : 'never',
     Expires: expires_at ? formatDateTime(expires_at) : 'never',
   };
-  return <Details rows={rows} />;
+  return <RecordFieldList rows={rows} />;
 }

@@ -4,7 +4,7 @@ import { callApi } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button, FilterInput } from '../../components/controls.tsx';
-import { List } from '../../components/list.tsx';
+import { VirtualList } from '../../components/list.tsx';
 import { Await } from '../../components/states.tsx';
 import { DAY_MS, formatAgo, formatCount, formatShortTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
@@ -57,9 +57,9 @@ export function TokenList() {
             tokens.length === 0 ? (
               <p class="none">No tokens match this filter.</p>
             ) : (
-              <List isPrimary label="Tokens" rows={tokens} onOpen={setChosen}>
+              <VirtualList isPrimary label="Tokens" rows={tokens} onOpen={setChosen}>
                 {(token) => <TokenLine token={token} />}
-              </List>
+              </VirtualList>
             )
           }
         </Await>

@@ -3,7 +3,7 @@ import { useLoad } from '../../api/load.ts';
 import { AccessDenied, Await } from '../../components/states.tsx';
 
 /** Few users may see tokens, so this screen's code is loaded on demand. */
-export function Tokens() {
+export function TokensScreen() {
   const loaded = useLoad(() => (hasPermission('token:read') ? import('./token-list.tsx') : undefined), []);
   if (!hasPermission('token:read')) return <AccessDenied subject="tokens" />;
   return (

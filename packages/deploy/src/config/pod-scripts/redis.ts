@@ -1,9 +1,12 @@
 // The scripts with which Redis and Sentinel pods start, report their state, and stop.
-import { type Installation, listHosts } from '../../installation.ts';
+import { type Installation, listHostsRunningPart } from '../../installation.ts';
 import { getConfigDir } from '../../parts.ts';
-import { HAS_CURRENT_SECRET, HAS_OWN_SECRET } from '../../runtimes/kubernetes/start.ts';
+import {
+  SECRET_MATCHES_MANIFEST_SCRIPT,
+  SECRET_MATCHES_VOLUME_SCRIPT,
+} from '../../runtimes/kubernetes/start.ts';
 import type { FileMap } from '../../text.ts';
-import { BRIDGE_NAME, buildRedisStartScript } from '../redis.ts';
+import { buildRedisStartScript, REDIS_SENTINEL_SERVICE_NAME } from '../redis.ts';
 
 const DIR = getConfigDir('redis');
 /** The kubelet keeps this file current while the pod runs. Every Redis has the same users. */
@@ -50,14 +53,14 @@ ${steps}`;
     'sentinel-password': site.secrets.get('sentinel'),
     alive: buildScript('sentinel PING\n'),
     ready:
-      buildScript(`answer=$(printf 'SENTINEL %s ${BRIDGE_NAME}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
+      buildScript(`answer=$(printf 'SENTINEL %s ${REDIS_SENTINEL_SERVICE_NAME}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
 echo "$answer" | sed -n '/^flags$/ { n; p; }' | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
     stop: buildScript(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
 sleep 3
 for _ in $(seq ${FAILOVER_S}); do
-  sentinel SENTINEL MASTER ${BRIDGE_NAME} | grep -q failover_in_progress || exit 0
+  sentinel SENTINEL MASTER ${REDIS_SENTINEL_SERVICE_NAME} | grep -q failover_in_progress || exit 0
   sleep 1
 done
 `),
@@ -76,7 +79,7 @@ redis() {
 
 const renderSentinelFunctions = (
   site: Installation,
-): string => `sentinels='${listHosts(site, 'sentinel').join(' ')}'
+): string => `sentinels='${listHostsRunningPart(site, 'sentinel').join(' ')}'
 now() { cut -d. -f1 /proc/uptime; }
 # Prints nothing if the Sentinel is down.
 sentinel() { timeout 2 ${buildCliCommand(site, 'redis', 'sentinel')} -h "$@" 2>/dev/null || true; }
@@ -84,7 +87,7 @@ sentinel() { timeout 2 ${buildCliCommand(site, 'redis', 'sentinel')} -h "$@" 2>/
 views() {
   {
     for one in $sentinels; do
-      printf 'SENTINEL %s ${BRIDGE_NAME}\\n' GET-MASTER-ADDR-BY-NAME MASTER | sentinel $one |
+      printf 'SENTINEL %s ${REDIS_SENTINEL_SERVICE_NAME}\\n' GET-MASTER-ADDR-BY-NAME MASTER | sentinel $one |
         sed -n "1h; /^config-epoch/ { n; G; s/\\n/ /; s/\\$/ $one/p; }" &
     done
     wait
@@ -112,10 +115,10 @@ esac
 /** Skips a Secret that was rendered for another installation. */
 const LOAD_USERS_SCRIPT = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
 cd ${DIR}
-if ! cmp -s ${MOUNTED_USERS} users.acl && ${HAS_OWN_SECRET}; then
+if ! cmp -s ${MOUNTED_USERS} users.acl && ${SECRET_MATCHES_VOLUME_SCRIPT}; then
   if ! command -v redis-cli >/dev/null; then
     # If other files have changed too, the rollout restarts this pod in its turn.
-    ${HAS_CURRENT_SECRET} || exit 0
+    ${SECRET_MATCHES_MANIFEST_SCRIPT} || exit 0
     kill "$(cat pid)"
     fail 'the image has no redis-cli, so this server restarts to load its users'
   fi
@@ -137,7 +140,7 @@ if [ $state = master ]; then
   [ "$(primary)" = $me ] || fail 'the Sentinels do not name this server as the primary'
 else
   finders=$(for one in $sentinels; do
-    sentinel $one SENTINEL REPLICAS ${BRIDGE_NAME} | sed -n '/^ip$/ { n; h; }; /^flags$/ { n; G; s/\\n/ /p; }' | grep -m1 -xF "slave $me" || true
+    sentinel $one SENTINEL REPLICAS ${REDIS_SENTINEL_SERVICE_NAME} | sed -n '/^ip$/ { n; h; }; /^flags$/ { n; G; s/\\n/ /p; }' | grep -m1 -xF "slave $me" || true
   done | wc -l)
   [ $finders -ge 2 ] || fail 'the Sentinels have not found this replica yet'
 fi
@@ -153,7 +156,7 @@ while views | grep -qF " $me "; do
   [ $(now) -lt $limit ] || fail "this server stops while it is still the primary. The Sentinels' answer was: $answer"
   for one in $sentinels; do
     case $answer in OK | INPROG*) break ;; esac
-    answer=$(REDISCLI_AUTH=$(cat ${DIR}/sentinel-password); export REDISCLI_AUTH; sentinel $one --user colonnade-sentinel SENTINEL FAILOVER ${BRIDGE_NAME})
+    answer=$(REDISCLI_AUTH=$(cat ${DIR}/sentinel-password); export REDISCLI_AUTH; sentinel $one --user colonnade-sentinel SENTINEL FAILOVER ${REDIS_SENTINEL_SERVICE_NAME})
   done
   sleep 0.1
 done

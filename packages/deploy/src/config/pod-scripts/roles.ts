@@ -1,5 +1,5 @@
 // All pods of a service share their files, so that kubectl can add more. Each takes its role from its number.
-import { type Installation, listHosts } from '../../installation.ts';
+import { type Installation, listHostsRunningPart } from '../../installation.ts';
 import { SCRATCH_DIR, type Service } from '../../parts.ts';
 
 const READ_POD_NUMBER_SCRIPT = `number=\${POD_NAME##*-}\n`;
@@ -17,7 +17,7 @@ export function buildPodRoleScript(site: Installation, service: Service): string
 }
 
 function buildAuditRoleScript(site: Installation): string {
-  const { length } = listHosts(site, 'audit-sink');
+  const { length } = listHostsRunningPart(site, 'audit-sink');
   const logs = length === 1 ? 'one audit log' : 'two audit logs';
   return `if [ "$number" -ge ${length} ]; then
   echo "$POD_NAME does not run, because this installation has ${logs}, and a log has only one writer. Remove it with: kubectl -n ${site.config.kubernetes} scale statefulset/audit-sink --replicas=${length}" >&2
@@ -41,6 +41,6 @@ function buildKeyFolderScript({ isCluster }: Installation): string {
  */
 function buildFailoverRoleScript(site: Installation): string {
   const role = 'export HOOKS_FAILOVER=first\n[ "$number" = 0 ] || HOOKS_FAILOVER=standby\n';
-  if (listHosts(site, 'hook-runner').length > 1) return role;
+  if (listHostsRunningPart(site, 'hook-runner').length > 1) return role;
   return `${role}[ "$number" != 0 ] || export HOOKS_FAILOVER_OPTIONAL=true\n`;
 }

@@ -1,19 +1,19 @@
 import { hasFullPackage } from '@colonnade/service-kit/programs';
 import { ensureCaCertificate } from '../../certificates.ts';
 import { buildInstanceFiles } from '../../config/files.ts';
-import { type Installation, listHosts, listWorkloads } from '../../installation.ts';
+import { type Installation, listHostsRunningPart, withEventsWorkload } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
 import { type FileMap, prefixPaths, toYaml } from '../../text.ts';
-import { buildGatewayGroups } from './gateway.ts';
+import { buildGatewayManifestGroups } from './gateway.ts';
 import { computeRestartDigest } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPrometheusRule } from './monitoring.ts';
 import { buildBackupRbac, buildProvisionJob, buildProvisionManifests } from './provision.ts';
-import { renderReviewSummary } from './review.ts';
+import { renderRedactedConfigSummary } from './review.ts';
 import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
 import { buildOperatorSecretData, buildPartSecret, buildSecret } from './secrets.ts';
 import { requireSameServerLayout } from './server-layout.ts';
-import { buildTlsRotatorGroups } from './tls-rotator.ts';
+import { buildTlsRotatorManifestGroups } from './tls-rotator.ts';
 import { buildWorkloadManifests } from './workloads.ts';
 
 /** The subfolder that has no secrets. */
@@ -23,7 +23,7 @@ export const GITOPS_DIR = 'gitops';
 export function buildManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
   requireSameServerLayout(site);
   const name = String(site.config.kubernetes);
-  const parts = PARTS.filter((part) => listHosts(site, part).length > 0);
+  const parts = PARTS.filter((part) => listHostsRunningPart(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
   const rotator = buildSecret('tls-rotator-nats', {
     'nkey-seed': site.secrets.nkey('tls-rotator').seed,
@@ -39,10 +39,10 @@ export function buildManifestGroups(site: Installation): [string, KubernetesMani
       ],
     ],
     ...parts.map((part): [string, KubernetesManifest[]] => [part, buildPartManifests(site, part)]),
-    ...buildGatewayGroups(site),
+    ...buildGatewayManifestGroups(site),
     ['backup', [buildSecret('operator', buildOperatorSecretData(site)), ...buildBackupRbac(site)]],
     ['provision', [...buildProvisionManifests(site), rotator]],
-    ...buildTlsRotatorGroups(site),
+    ...buildTlsRotatorManifestGroups(site),
   ];
 }
 
@@ -68,7 +68,10 @@ export function buildKubernetesFiles(site: Installation, namespace: string): Fil
       'operator.yaml': `${provision}---\n${toYaml(buildProvisionJob(site))}`,
       'secrets.yaml': renderManifests(groups.flatMap(([, manifests]) => manifests.filter(isSecret))),
     }),
-    ...prefixPaths(GITOPS_DIR, { ...kustomize(publicFiles), 'review.txt': renderReviewSummary(site) }),
+    ...prefixPaths(GITOPS_DIR, {
+      ...kustomize(publicFiles),
+      'review.txt': renderRedactedConfigSummary(site),
+    }),
     // This is a separate kustomization, because it needs Prometheus Operator's CRDs.
     ...(hasFullPackage() &&
       prefixPaths(`${GITOPS_DIR}/monitoring`, kustomize({ 'alerts.yaml': toYaml(buildPrometheusRule()) }))),
@@ -77,7 +80,7 @@ export function buildKubernetesFiles(site: Installation, namespace: string): Fil
 
 function buildPartManifests(site: Installation, part: Part): KubernetesManifest[] {
   const files = Object.fromEntries(
-    listHosts(site, part).flatMap((host, pod) =>
+    listHostsRunningPart(site, part).flatMap((host, pod) =>
       Object.entries(buildInstanceFiles(site, { part, host })).map(([name, text]) => [
         `${pod}.${name}`,
         text,
@@ -86,6 +89,6 @@ function buildPartManifests(site: Installation, part: Part): KubernetesManifest[
   );
   return [
     buildPartSecret(site, part, files, computeRestartDigest(part, files)),
-    ...listWorkloads(site, [part]).flatMap((name) => buildWorkloadManifests(site, name, files)),
+    ...withEventsWorkload(site, [part]).flatMap((name) => buildWorkloadManifests(site, name, files)),
   ];
 }

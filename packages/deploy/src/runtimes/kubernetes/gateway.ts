@@ -2,8 +2,8 @@
 import { isIPv4 } from 'node:net';
 import {
   buildGatewayFiles,
-  GATEWAY,
-  GATEWAY_DIR,
+  GATEWAY_CONFIG_DIR,
+  GATEWAY_NAME,
   type GatewayEndpoint,
   listBackendPods,
   listGatewayEndpoints,
@@ -21,10 +21,10 @@ import { buildSecret } from './secrets.ts';
 const LOAD_BALANCER_DELAY_S = 15;
 
 /** The gateway's group of objects, if colonnade.yaml has an address under `outside`. */
-export function buildGatewayGroups(site: Installation): [string, KubernetesManifest[]][] {
+export function buildGatewayManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
   const endpoints = listGatewayEndpoints(site);
   if (endpoints.length === 0) return [];
-  const selector = buildSelector(GATEWAY);
+  const selector = buildSelector(GATEWAY_NAME);
   const files = buildGatewayFiles(site);
   const { 'redis-password': password, ...data } = files;
   const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': computeDigest(files) } };
@@ -34,21 +34,23 @@ export function buildGatewayGroups(site: Installation): [string, KubernetesManif
     ports: [{ port: site.ports[part] }],
   }));
   const manifests = [
-    buildSecret(GATEWAY, password === undefined ? {} : { 'redis-password': password }),
-    buildManifest('v1', 'ConfigMap', GATEWAY, { data }),
+    buildSecret(GATEWAY_NAME, password === undefined ? {} : { 'redis-password': password }),
+    buildManifest('v1', 'ConfigMap', GATEWAY_NAME, { data }),
     ...endpoints.flatMap((endpoint) => [
       buildExternalService(site, endpoint),
       ...buildPodServices(site, endpoint),
     ]),
-    buildManifest('apps/v1', 'Deployment', GATEWAY, {
+    buildManifest('apps/v1', 'Deployment', GATEWAY_NAME, {
       spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: LOAD_BALANCER_DELAY_S, template },
     }),
-    buildManifest('policy/v1', 'PodDisruptionBudget', GATEWAY, { spec: { maxUnavailable: 1, selector } }),
-    buildManifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY, {
+    buildManifest('policy/v1', 'PodDisruptionBudget', GATEWAY_NAME, {
+      spec: { maxUnavailable: 1, selector },
+    }),
+    buildManifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY_NAME, {
       spec: { podSelector: selector, policyTypes: ['Ingress'], ingress },
     }),
   ];
-  return [[GATEWAY, manifests]];
+  return [[GATEWAY_NAME, manifests]];
 }
 
 function buildExternalService({ ports }: Installation, endpoint: GatewayEndpoint): KubernetesManifest {
@@ -71,7 +73,7 @@ function buildExternalService({ ports }: Installation, endpoint: GatewayEndpoint
       ...specByType[type],
       // Otherwise a node replaces the client's address with its own, and the allowed ranges mean nothing.
       externalTrafficPolicy: 'Local',
-      selector: buildSelector(GATEWAY).matchLabels,
+      selector: buildSelector(GATEWAY_NAME).matchLabels,
       ports: [{ port, targetPort: ports[part], ...(type === 'NodePort' && { nodePort: port }) }],
     },
   });
@@ -94,9 +96,9 @@ function buildPodServices(site: Installation, endpoint: GatewayEndpoint): Kubern
 function buildGatewayPod(site: Installation) {
   const buildProbe = (path: string) => buildHttpProbe(path, site.ports.proxy);
   const container = {
-    name: GATEWAY,
+    name: GATEWAY_NAME,
     image: getImage(site, 'proxy'),
-    command: ['/bin/sh', '-e', `${GATEWAY_DIR}/start`],
+    command: ['/bin/sh', '-e', `${GATEWAY_CONFIG_DIR}/start`],
     // Only a new pod must find the primary, or a failover would take every gateway out of its Service. The delay is
     // there because HAProxy counts a server as up until its first check.
     startupProbe: {
@@ -110,12 +112,12 @@ function buildGatewayPod(site: Installation) {
     lifecycle: { preStop: { exec: { command: ['sleep', String(LOAD_BALANCER_DELAY_S)] } } },
     resources: { requests: getResourceRequests(site, 'proxy') },
     securityContext: CONTAINER_SECURITY_CONTEXT,
-    volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
+    volumeMounts: [{ name: 'files', mountPath: GATEWAY_CONFIG_DIR, readOnly: true }],
   };
-  const sources = [{ configMap: { name: GATEWAY } }, { secret: { name: GATEWAY } }];
+  const sources = [{ configMap: { name: GATEWAY_NAME } }, { secret: { name: GATEWAY_NAME } }];
   return {
     ...POD_DEFAULTS,
-    topologySpreadConstraints: buildSpreadConstraints(GATEWAY),
+    topologySpreadConstraints: buildSpreadConstraints(GATEWAY_NAME),
     containers: [container],
     volumes: [{ name: 'files', projected: { defaultMode: 0o440, sources } }],
   };

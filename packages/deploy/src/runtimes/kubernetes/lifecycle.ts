@@ -18,7 +18,7 @@ const buildExecAction = (part: Part, script: string) => ({
 });
 
 /** The probes and hooks of a part's container. */
-export function buildLifecycle(site: Installation, part: Part): object {
+export function buildProbesAndStopHook(site: Installation, part: Part): object {
   const { alive, ready } = buildProbes(part);
   const preStop = buildPreStopHook(site, part);
   return {

@@ -1,6 +1,13 @@
-import { GATEWAY, listGatewayEndpoints } from '../../config/gateway.ts';
-import { type Installation, listWorkloads } from '../../installation.ts';
-import { DEFAULT_PORTS, isNats, type Part, SERVICES, toPart, type Workload } from '../../parts.ts';
+import { GATEWAY_NAME, listGatewayEndpoints } from '../../config/gateway.ts';
+import { type Installation, withEventsWorkload } from '../../installation.ts';
+import {
+  DEFAULT_PORTS,
+  isNats,
+  type KubernetesWorkloadName,
+  type Part,
+  SERVICES,
+  toPart,
+} from '../../parts.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildSelector, NAME_LABEL } from './pods.ts';
 
@@ -25,10 +32,10 @@ export function buildServicePorts(site: Installation, part: Part): object[] {
 }
 
 /** Ingress controllers, Prometheus and Salt masters come from namespaces with the label `colonnade/client=true`. */
-export function buildNetworkPolicy(site: Installation, name: Workload): KubernetesManifest {
+export function buildNetworkPolicy(site: Installation, name: KubernetesWorkloadName): KubernetesManifest {
   const part = toPart(name);
-  const values = ['operator', ...listWorkloads(site, CLIENTS[part] ?? [])];
-  if (listGatewayEndpoints(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY);
+  const values = ['operator', ...withEventsWorkload(site, CLIENTS[part] ?? [])];
+  if (listGatewayEndpoints(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY_NAME);
   const internalPeers = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const externalPeers = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {

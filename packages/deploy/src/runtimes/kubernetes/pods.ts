@@ -1,27 +1,27 @@
 import { readdirSync } from 'node:fs';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../../backup/manifest.ts';
-import { DOCTOR_KEY } from '../../config/sign-in.ts';
+import { DOCTOR_KEY_FILE } from '../../config/sign-in.ts';
 import {
   getImage,
   type Installation,
   isBootstrapTokenRetired,
   isStateless,
-  listHosts,
+  listHostsRunningPart,
 } from '../../installation.ts';
 import {
   DEFAULT_PORTS,
   EVENTS_WORKLOAD,
   getConfigDir,
   isService,
+  type KubernetesWorkloadName,
   type Part,
   SCRATCH_DIR,
   STATE_ROOT,
   toPart,
-  type Workload,
 } from '../../parts.ts';
 import { shellQuote } from '../../text.ts';
-import { buildLifecycle } from './lifecycle.ts';
+import { buildProbesAndStopHook } from './lifecycle.ts';
 import { getResourceRequests } from './resources.ts';
 import { getSecretName } from './root-key.ts';
 import { buildStartScript, FILES_DIGEST_ENV, LEGACY_CA_VOLUME } from './start.ts';
@@ -33,7 +33,7 @@ export const NAME_LABEL = 'app.kubernetes.io/name';
 export const IN_POD_PROGRAM = getBundlePath('in-pod');
 export const POD_CONFIG_FILE = '/site/colonnade.yaml';
 export const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
-export const HEARTBEAT_FILE = `${SCRATCH_DIR}/beat`;
+export const BACKUP_HEARTBEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 type Volume = { name: string; mountPath: string; [source: string]: unknown };
 
@@ -110,7 +110,7 @@ export const buildSpreadConstraints = (name: string): object[] => [
 ];
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
-export function buildPartPod(site: Installation, workload: Workload) {
+export function buildPartPod(site: Installation, workload: KubernetesWorkloadName) {
   const part = toPart(workload);
   const dir = getConfigDir(part);
   const extras = [
@@ -128,7 +128,7 @@ export function buildPartPod(site: Installation, workload: Workload) {
       FILES_DIGEST_ENV,
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
-    ...buildLifecycle(site, part),
+    ...buildProbesAndStopHook(site, part),
     resources: { requests: getResourceRequests(site, part) },
     securityContext: CONTAINER_SECURITY_CONTEXT,
     // This shows in `kubectl describe` why an extra pod doesn't run.
@@ -152,7 +152,7 @@ export function buildPartPod(site: Installation, workload: Workload) {
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: FAST_DNS_OPTIONS } }),
     // A lone member never joins its replica set if name servers still have its previous address when it starts.
     ...(part === 'mongodb' &&
-      !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: listHosts(site, part) }] }),
+      !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: listHostsRunningPart(site, part) }] }),
     topologySpreadConstraints: buildSpreadConstraints(workload),
     containers: [container],
     volumes: [
@@ -164,7 +164,7 @@ export function buildPartPod(site: Installation, workload: Workload) {
 }
 
 /** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
-export function buildCommandPod(site: Installation, args: readonly string[]) {
+export function buildCliCommandPod(site: Installation, args: readonly string[]) {
   return buildToolPod(
     site,
     [getBundlePath('colonnade'), ...args, '--file', POD_CONFIG_FILE],
@@ -227,13 +227,13 @@ export function buildVolumeBackupPod(site: Installation, claimName: string) {
 }
 
 /** The secrets that command pods get, which never include the root key or a CA's key. */
-export function listOperatorSecrets(site: Installation): string[] {
+export function listCommandPodSecretFiles(site: Installation): string[] {
   const { config, secrets } = site;
   // Skip any certificates that belong to another installation whose backup was restored here.
   const isInUse = (name: string) => name.endsWith('ca.crt') || name.endsWith(`.${config.kubernetes}.svc.crt`);
   return [
     ...OPERATOR_SECRETS,
-    isBootstrapTokenRetired(site) ? DOCTOR_KEY : 'admin-token',
+    isBootstrapTokenRetired(site) ? DOCTOR_KEY_FILE : 'admin-token',
     ...(config.exchange ? ['exchange-key'] : []),
     ...readdirSync(secrets.path('')).filter(isInUse),
   ];
@@ -241,10 +241,12 @@ export function listOperatorSecrets(site: Installation): string[] {
 
 function buildSiteVolume(site: Installation): Volume {
   const items = [
-    ...[...listOperatorSecrets(site), LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE, 'digest'].map((key) => ({
-      key,
-      path: `secrets/${key}`,
-    })),
+    ...[...listCommandPodSecretFiles(site), LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE, 'digest'].map(
+      (key) => ({
+        key,
+        path: `secrets/${key}`,
+      }),
+    ),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
   // The Secret is optional, because the backup timestamps may be missing, and so may a secret that has not been applied

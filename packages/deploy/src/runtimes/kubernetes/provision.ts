@@ -1,8 +1,8 @@
 import { PAUSED_SERVICES } from '../../backup/manifest.ts';
-import { type Installation, listWorkloads } from '../../installation.ts';
+import { type Installation, withEventsWorkload } from '../../installation.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate, type PodSpec } from './pod-settings.ts';
-import { buildCommandPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
+import { buildCliCommandPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
 import { buildOperatorSecretData } from './secrets.ts';
 import { PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 import { getWorkloadRef } from './workloads.ts';
@@ -11,7 +11,7 @@ import { getWorkloadRef } from './workloads.ts';
 export function buildBackupRbac(site: Installation): KubernetesManifest[] {
   const apiGroup = 'rbac.authorization.k8s.io';
   const name = 'backup';
-  const rules = listWorkloads(site, PAUSED_SERVICES).map((part) => ({
+  const rules = withEventsWorkload(site, PAUSED_SERVICES).map((part) => ({
     apiGroups: ['apps'],
     resources: [getWorkloadRef(part).replace(part, 'scale')],
     resourceNames: [part],
@@ -55,7 +55,7 @@ export function buildProvisionManifests(site: Installation): KubernetesManifest[
       spec: {
         schedule: '@daily',
         jobTemplate: {
-          spec: { backoffLimit: 0, template: buildJobTemplate(site, buildCommandPod(site, ['doctor'])) },
+          spec: { backoffLimit: 0, template: buildJobTemplate(site, buildCliCommandPod(site, ['doctor'])) },
         },
       },
     }),

@@ -15,7 +15,7 @@ const HARMLESS_NAME =
 /** A hook's own variable can have such a name too, so the value must be a number, addresses, a word or a path. */
 const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._-]+)$/u;
 
-export function renderReviewSummary({ config, secrets, dir }: Installation): string {
+export function renderRedactedConfigSummary({ config, secrets, dir }: Installation): string {
   // The digest is keyed, because a PIN could be guessed from a plain one.
   const redact = (text: string) =>
     `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;

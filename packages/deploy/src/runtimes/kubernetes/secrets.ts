@@ -4,13 +4,13 @@ import type { Part } from '../../parts.ts';
 import { listRootKeyIds } from '../../root-key/keys.ts';
 import { computeDigest, type FileMap, toYaml } from '../../text.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
-import { listOperatorSecrets } from './pods.ts';
+import { listCommandPodSecretFiles } from './pods.ts';
 import { getSecretName, NO_PRUNE_ANNOTATIONS } from './root-key.ts';
 
 /** A file in `secrets` that lists the ID of every root key that the folder has had. */
 const KEY_IDS_FILE = '.root-key-ids';
 
-export const readRecordedKeyIds = ({ secrets }: Installation): string[] =>
+export const readRecordedRootKeyIds = ({ secrets }: Installation): string[] =>
   secrets.find(KEY_IDS_FILE)?.match(/\S+/gu) ?? [];
 
 /** `kubectl apply` removes a dropped key from `data`, but not from `stringData`. */
@@ -42,7 +42,7 @@ export function buildPartSecret(
  */
 function recordOwner(site: Installation): string {
   const { secrets } = site;
-  const recordedIds = readRecordedKeyIds(site);
+  const recordedIds = readRecordedRootKeyIds(site);
   const ids = [...new Set([...recordedIds, ...listRootKeyIds(site)])];
   if (ids.length > recordedIds.length) secrets.put(KEY_IDS_FILE, ids.join('\n'));
   return [...ids, secrets.nkey('operator').publicKey].join('\n');
@@ -50,7 +50,7 @@ function recordOwner(site: Installation): string {
 
 export function buildOperatorSecretData(site: Installation): FileMap & { digest: string } {
   const files = {
-    ...Object.fromEntries(listOperatorSecrets(site).map((name) => [name, site.secrets.get(name)])),
+    ...Object.fromEntries(listCommandPodSecretFiles(site).map((name) => [name, site.secrets.get(name)])),
     'colonnade.yaml': toYaml(site.config),
   };
   return { ...files, digest: computeDigest(files) };

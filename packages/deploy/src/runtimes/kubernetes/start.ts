@@ -4,13 +4,13 @@ import { getConfigDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
 import { shellQuote } from '../../text.ts';
 import { buildUpgradeWaitProgram, PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 
-export const OWNER_FILE = `${STATE_ROOT}/.owner`;
+export const VOLUME_OWNER_FILE = `${STATE_ROOT}/.owner`;
 
 /** A shell condition: the mounted Secret and the pod's volume belong to the same installation. */
-export const HAS_OWN_SECRET = `grep -qxFf /secret/owner ${OWNER_FILE}`;
+export const SECRET_MATCHES_VOLUME_SCRIPT = `grep -qxFf /secret/owner ${VOLUME_OWNER_FILE}`;
 
 /** A shell condition: the mounted Secret was written with the pod's manifest. */
-export const HAS_CURRENT_SECRET = 'grep -qsxF "$FILES_DIGEST" /secret/digest';
+export const SECRET_MATCHES_MANIFEST_SCRIPT = 'grep -qsxF "$FILES_DIGEST" /secret/digest';
 
 /** Volumes from 0.5.0 have no owner file. That release's Secret is never overwritten, so its CA identifies them. */
 export const LEGACY_CA_VOLUME = {
@@ -32,7 +32,7 @@ export const FILES_DIGEST_ENV = {
  * manifest that is late. The signal is repeated, because process 1 misses it until it has a handler. The kubelet
  * would turn `$$` into `$`.
  */
-const RESTART_ON_MATCH_SCRIPT = `is_current() { ${HAS_CURRENT_SECRET}; }
+const RESTART_ON_MATCH_SCRIPT = `is_current() { ${SECRET_MATCHES_MANIFEST_SCRIPT}; }
 if ! is_current; then
   echo "The Secret was not written with this pod's manifest. The pod will restart when they match." >&2
   (until is_current; do sleep 5; done; while kill \${$}; do sleep 45; done) &
@@ -67,11 +67,11 @@ export function buildStartScript(site: Installation, part: Part): string {
  */
 function buildSecretWaitScript(state: string): string {
   return `is_own() {
-  if [ -s ${OWNER_FILE} ]; then ${HAS_OWN_SECRET}
+  if [ -s ${VOLUME_OWNER_FILE} ]; then ${SECRET_MATCHES_VOLUME_SCRIPT}
   elif [ -d ${state} ] && [ -s /former/ca.crt ]; then grep -qFf /secret/ca /former/ca.crt
   fi
 }
 is_own || echo 'Waiting: this volume belongs to another installation than the Secret. Apply files from the right "secrets" folder. See docs/operate/kubernetes.md#if-you-applied-the-wrong-files' >&2
 until is_own; do sleep 2; done
-cat /secret/owner >${OWNER_FILE}.new && mv ${OWNER_FILE}.new ${OWNER_FILE} || true`;
+cat /secret/owner >${VOLUME_OWNER_FILE}.new && mv ${VOLUME_OWNER_FILE}.new ${VOLUME_OWNER_FILE} || true`;
 }

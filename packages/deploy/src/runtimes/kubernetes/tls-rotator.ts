@@ -11,7 +11,7 @@ import type { KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate } from './pod-settings.ts';
 import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
 
-export const TLS_ROTATOR = 'tls-rotator';
+export const TLS_ROTATOR_NAME = 'tls-rotator';
 const DEFAULT_SECRET = 'ingress-tls';
 
 type ShippedManifest = KubernetesManifest & { metadata: { namespace?: string } };
@@ -29,7 +29,7 @@ type Deployment = ShippedManifest & {
 };
 
 /** The group of tls-rotator's objects, if colonnade.yaml asks for it. */
-export function buildTlsRotatorGroups(site: Installation): [string, KubernetesManifest[]][] {
+export function buildTlsRotatorManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
   if (site.config.tls_rotator === undefined) return [];
   requireFullPackage('"tls_rotator" in colonnade.yaml');
   const manifests = [
@@ -38,7 +38,7 @@ export function buildTlsRotatorGroups(site: Installation): [string, KubernetesMa
     ...readShippedManifests<Deployment>('deployment').map((deployment) => adaptDeployment(site, deployment)),
   ];
   for (const { metadata } of manifests) delete metadata.namespace;
-  return [[TLS_ROTATOR, manifests]];
+  return [[TLS_ROTATOR_NAME, manifests]];
 }
 
 function readShippedManifests<T>(name: string): T[] {
@@ -72,7 +72,7 @@ function adaptRbac({ config }: Installation, manifest: RbacManifest): RbacManife
 function adaptDeployment(site: Installation, deployment: Deployment): Deployment {
   const { metadata, spec } = deployment.spec.template;
   const filesDigest = computeDigest([
-    site.secrets.nkey(TLS_ROTATOR).publicKey,
+    site.secrets.nkey(TLS_ROTATOR_NAME).publicKey,
     ensureCaCertificate(site.secrets),
   ]);
   const template = buildPodTemplate(

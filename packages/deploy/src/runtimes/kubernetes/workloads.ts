@@ -3,9 +3,9 @@ import {
   type Installation,
   type Instance,
   isStateless,
-  listHosts,
+  listHostsRunningPart,
 } from '../../installation.ts';
-import { DEFAULT_PORTS, isService, type Part, toPart, type Workload } from '../../parts.ts';
+import { DEFAULT_PORTS, isService, type KubernetesWorkloadName, type Part, toPart } from '../../parts.ts';
 import type { FileMap } from '../../text.ts';
 import { computeRestartDigest } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
@@ -15,7 +15,7 @@ import { buildPartPod, buildSelector, hasServiceAccount } from './pods.ts';
 import { getVolumeSizeGib } from './resources.ts';
 
 /** The Deployment or StatefulSet of a part, as `KIND/NAME`. */
-export const getWorkloadRef = (name: Workload): string =>
+export const getWorkloadRef = (name: KubernetesWorkloadName): string =>
   `${isStateless(toPart(name)) ? 'deployments' : 'statefulsets'}/${name}`;
 
 /** A pod's volume claim, under the name that its StatefulSet expects. */
@@ -26,7 +26,7 @@ export const buildVolumeClaim = (site: Installation, { part, host }: Instance): 
 
 export function buildWorkloadManifests(
   site: Installation,
-  name: Workload,
+  name: KubernetesWorkloadName,
   files: FileMap,
 ): KubernetesManifest[] {
   const part = toPart(name);
@@ -72,7 +72,9 @@ function hasAnonymousMetrics({ config: { settings } }: Installation, part: Part)
 
 /** An extra audit-sink never becomes ready, so with `maxUnavailable` it would use up the budget and block drains. */
 function buildDisruptionBudget(site: Installation, part: Part): object {
-  return part === 'audit-sink' ? { minAvailable: listHosts(site, part).length - 1 } : { maxUnavailable: 1 };
+  return part === 'audit-sink'
+    ? { minAvailable: listHostsRunningPart(site, part).length - 1 }
+    : { maxUnavailable: 1 };
 }
 
 function buildClaimSpec(site: Installation, part: Part): object {
@@ -88,7 +90,7 @@ function buildStatefulSet(site: Installation, part: Part, workload: object): Kub
   return buildManifest('apps/v1', 'StatefulSet', part, {
     spec: {
       serviceName: part,
-      replicas: listHosts(site, part).length,
+      replicas: listHostsRunningPart(site, part).length,
       podManagementPolicy: 'Parallel',
       ...workload,
       volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: buildClaimSpec(site, part) }],
@@ -96,7 +98,7 @@ function buildStatefulSet(site: Installation, part: Part, workload: object): Kub
   });
 }
 
-function buildAutoscaler(site: Installation, name: Workload): KubernetesManifest {
+function buildAutoscaler(site: Installation, name: KubernetesWorkloadName): KubernetesManifest {
   const kind = isStateless(toPart(name)) ? 'Deployment' : 'StatefulSet';
   // Both targets are half a core. The pods that request less would otherwise multiply under a light load.
   const target =

@@ -5,12 +5,12 @@ import type { PillarRecord } from '../../records/pillars.ts';
 import { CHANGE_TICKS_KEPT } from '../../rules/clock.ts';
 import { assertNoClosedKids, getKid } from '../../rules/key-use.ts';
 import { openConnection } from '../connection.ts';
-import { fromPillar, type PillarDocument, type VersionDocument } from '../documents.ts';
+import { fromPillar, type PillarDocument, type PillarVersionDocument } from '../documents.ts';
 import { migrate } from '../migrate.ts';
-import { createRows } from '../rows.ts';
+import { createRowStore } from '../rows.ts';
 import { packStoredValue } from '../stored-value.ts';
 import { createTransaction } from '../tick-transaction.ts';
-import type { TransactionGroup } from '../transaction.ts';
+import type { SharedTransaction } from '../transaction.ts';
 import { createWriteQueue, type WriteQueue } from '../write-queue.ts';
 import { type ForeignDocument, formatDocumentId } from './fields.ts';
 import { type AdoptionPlan, buildAdoptionPlan, hashRecord, serializeRecord } from './plan.ts';
@@ -19,7 +19,7 @@ import { validateDocument } from './validate-document.ts';
 
 export type AdoptionReport = { adopted: number; leftOut: number };
 
-export type ConfirmedAdoption = AdoptOptions & {
+export type ConfirmedAdoptOptions = AdoptOptions & {
   /** The `confirm` digest of the plan to carry out. */
   confirm: string;
   /** Skips the documents that do not fit. Only allowed when adopting into another collection. */
@@ -40,13 +40,13 @@ const TARGETS_PER_BATCH = 100;
  * @throws ColonnadeError `conflict` (the collection differs from the confirmed plan, or a document does not fit) |
  * `unavailable` | `misconfigured`
  */
-export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport> {
+export async function adoptPillarDocuments(options: ConfirmedAdoptOptions): Promise<AdoptionReport> {
   await using connection = openConnection(options);
   const source = openAdoptionSource(connection, options, Date.now());
   const { plan, confirmed } = await connection.use(() => buildAdoptionPlan(connection, source));
   checkPlan(plan, options);
   await connection.use(() => migrate(connection, { allowForeignPillars: source.inPlace }));
-  if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
+  if (await connection.use(() => createRowStore(connection.tables, connection.limit).hasReviews()))
     throw new ColonnadeError(
       'conflict',
       'reviews are enabled for this estate, so only pillar-api may write to it; adopt with --from',
@@ -63,7 +63,7 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
   return { adopted, leftOut: plan.misfits.count };
 }
 
-function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedAdoption): void {
+function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedAdoptOptions): void {
   if (plan.confirm !== confirm) {
     throw new ColonnadeError(
       'conflict',
@@ -127,7 +127,7 @@ async function adoptChunk(
 }
 
 async function writePillars(
-  group: TransactionGroup,
+  group: SharedTransaction,
   source: AdoptionSource,
   accepted: readonly AcceptedDocument[],
 ): Promise<void> {
@@ -143,7 +143,7 @@ async function writePillars(
     if (source.inPlace) await addMissingFields(group, source, accepted, documents);
     else await tables.pillars.insertMany(documents, queryOptions);
     for (const { _id, ...version } of documents) {
-      appended.versions.push({ ...version, op: 'create', purged: false } as VersionDocument);
+      appended.versions.push({ ...version, op: 'create', purged: false } as PillarVersionDocument);
       markChanged(`scope:${version.pillarenv}`);
     }
   });
@@ -151,7 +151,7 @@ async function writePillars(
 
 /** Adds the missing fields to the documents, provided that they have not changed since they were checked. */
 async function addMissingFields(
-  { tables, queryOptions }: TransactionGroup,
+  { tables, queryOptions }: SharedTransaction,
   source: AdoptionSource,
   accepted: readonly AcceptedDocument[],
   documents: readonly PillarDocument[],

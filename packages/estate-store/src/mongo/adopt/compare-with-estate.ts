@@ -22,7 +22,7 @@ export type MissingTargets = {
 export type EstateComparison = { problems: readonly AdoptionProblem[]; isAdopted: boolean };
 
 /** Compares one chunk with the estate. Call it for each chunk of a collection in turn. */
-export type CompareChunk = (records: readonly PillarRecord[]) => Promise<EstateComparison[]>;
+export type EstateComparer = (records: readonly PillarRecord[]) => Promise<EstateComparison[]>;
 
 /**
  * Compares valid records with the estate and with each other, checking their targets and looking for collisions. Adds
@@ -32,7 +32,7 @@ export function createEstateComparer(
   connection: Connection,
   inPlace: boolean,
   missing: MissingTargets,
-): CompareChunk {
+): EstateComparer {
   const isDuplicate = createDuplicateDetector();
   return async (records) => {
     const { tables } = connection;

@@ -5,7 +5,7 @@ import { BSON, ObjectId } from 'mongodb';
  * The name of each pillar field in the collection being adopted. Salt.Box defines `tgt_type`, `tgt_id`, `name`,
  * `pillarenv`, `value`, `is_secret` and `created_by`. The three other origin fields are guesses, and may be absent.
  */
-export type AdoptFields = {
+export type SourceFieldNames = {
   pid: string;
   tgt_type: string;
   tgt_id: string;
@@ -19,7 +19,7 @@ export type AdoptFields = {
   updated_at: string;
 };
 
-export const SALT_BOX_FIELDS: AdoptFields = {
+export const SALT_BOX_FIELDS: SourceFieldNames = {
   pid: '_id',
   tgt_type: 'tgt_type',
   tgt_id: 'tgt_id',
@@ -37,12 +37,12 @@ export const SALT_BOX_FIELDS: AdoptFields = {
 export type ForeignDocument = { _id: unknown } & Record<string, unknown>;
 
 /** Extracts the pillar fields from a foreign document, under our names. */
-export function mapFields(
+export function extractPillarFields(
   document: ForeignDocument,
-  fields: AdoptFields,
-): Record<keyof AdoptFields, unknown> {
+  fields: SourceFieldNames,
+): Record<keyof SourceFieldNames, unknown> {
   const entries = Object.entries(fields).map(([ourName, theirName]) => [ourName, document[theirName]]);
-  return Object.fromEntries(entries) as Record<keyof AdoptFields, unknown>;
+  return Object.fromEntries(entries) as Record<keyof SourceFieldNames, unknown>;
 }
 
 /** Formats an ID so that a person can look the document up. IDs of unusual types are written as extended JSON. */

@@ -3,15 +3,15 @@ import { type Collection, Long } from 'mongodb';
 import type { Connection } from '../connection.ts';
 import type { MongoOptions } from '../options.ts';
 import { INDEX } from '../schema.ts';
-import { TABLE_NAMES } from '../table-names.ts';
-import { type AdoptFields, type ForeignDocument, SALT_BOX_FIELDS } from './fields.ts';
+import { COLLECTION_NAME_BY_TABLE } from '../table-names.ts';
+import { type ForeignDocument, SALT_BOX_FIELDS, type SourceFieldNames } from './fields.ts';
 import type { ValidateDocumentOptions } from './validate-document.ts';
 
 export type AdoptOptions = MongoOptions & {
   /** The collection to adopt, on the same server. Defaults to `pillars` in the estate's database. */
   source?: { database?: string; collection?: string };
   /** The field names that differ from Salt.Box's. */
-  fields?: Partial<AdoptFields>;
+  fields?: Partial<SourceFieldNames>;
   /** The adopting user, recorded as the author of documents that name none. */
   by: string;
 };
@@ -35,8 +35,8 @@ export function openAdoptionSource(
   options: AdoptOptions,
   atMs: number,
 ): AdoptionSource {
-  const { database = options.database, collection = TABLE_NAMES.pillars } = options.source ?? {};
-  const inPlace = database === options.database && collection === TABLE_NAMES.pillars;
+  const { database = options.database, collection = COLLECTION_NAME_BY_TABLE.pillars } = options.source ?? {};
+  const inPlace = database === options.database && collection === COLLECTION_NAME_BY_TABLE.pillars;
   const fields = { ...SALT_BOX_FIELDS, ...options.fields };
   const isRenamed = Object.entries(fields).some(
     ([ourName, theirName]) => ourName !== 'pid' && ourName !== theirName,

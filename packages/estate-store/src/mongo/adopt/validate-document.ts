@@ -22,7 +22,12 @@ import { getKid } from '../../rules/key-use.ts';
 import { getPillarMaster } from '../../rules/pillar-target.ts';
 import { NO_KID } from '../schema.ts';
 import { readStoredValue } from '../stored-value.ts';
-import { type AdoptFields, type ForeignDocument, formatDocumentId, mapFields } from './fields.ts';
+import {
+  extractPillarFields,
+  type ForeignDocument,
+  formatDocumentId,
+  type SourceFieldNames,
+} from './fields.ts';
 
 /** Why a document cannot be adopted. */
 export type AdoptionProblem =
@@ -58,10 +63,10 @@ export type DocumentValidation = { id: string } & (
   | { problems: readonly AdoptionProblem[] }
 );
 
-type RawFields = Record<keyof AdoptFields, unknown>;
+type RawFields = Record<keyof SourceFieldNames, unknown>;
 
 export type ValidateDocumentOptions = {
-  fields: AdoptFields;
+  fields: SourceFieldNames;
   /** The documents themselves become pillars, so they must not already use our field names. */
   inPlace: boolean;
   /** The user and time of the adoption, used as defaults for a document that lacks its own. */
@@ -78,7 +83,7 @@ export function validateDocument(
   options: ValidateDocumentOptions,
 ): DocumentValidation {
   const id = formatDocumentId(document._id);
-  const raw = mapFields(document, options.fields);
+  const raw = extractPillarFields(document, options.fields);
   const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(raw.pid);
   const value = readValue(raw.value);
   const problems: readonly AdoptionProblem[] = [

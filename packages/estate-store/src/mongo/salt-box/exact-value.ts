@@ -9,7 +9,7 @@ type Element = { name: string; type: number; offset: number; length: number };
  * mapping with `$ref` and `$id` into a reference.
  * @returns null if the field is absent, or undefined if it holds a type that JSON lacks
  */
-export function readExactField(document: Buffer, field: string): Value | undefined {
+export function readRawBsonField(document: Buffer, field: string): Value | undefined {
   const element = parseElements(document, 0).find(({ name }) => name === field);
   return element === undefined ? null : readElement(document, element);
 }

@@ -10,7 +10,7 @@ import type {
   SaltBoxTask,
   SaltBoxTemplate,
 } from './documents.ts';
-import { readExactField } from './exact-value.ts';
+import { readRawBsonField } from './exact-value.ts';
 import { convertDates, findQueryProblem, listTopLevelFields } from './query.ts';
 
 /** The server-side time limit for one query. */
@@ -90,7 +90,7 @@ function toEpochMs(field: unknown): number {
 
 function toTemplate({ _id, title, name }: Document, bytes: Buffer): SaltBoxTemplate {
   const id = toText(_id);
-  return { id, title: toText(title) || toText(name) || id, schema: readExactField(bytes, 'json_schema') };
+  return { id, title: toText(title) || toText(name) || id, schema: readRawBsonField(bytes, 'json_schema') };
 }
 
 function toPillar(document: Document, bytes: Buffer): SaltBoxPillar {
@@ -101,7 +101,7 @@ function toPillar(document: Document, bytes: Buffer): SaltBoxPillar {
     pillarenv: toText(document.pillarenv),
     name: toText(document.name),
     isSecret: document.is_secret === true,
-    value: readExactField(bytes, 'value'),
+    value: readRawBsonField(bytes, 'value'),
     createdMs: toEpochMs(document.created),
     modifiedMs: toEpochMs(document.modified),
   };

@@ -1,7 +1,7 @@
 import type { ScopeTarget } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { parseEnvTarget } from '@colonnade/merge';
-import { readChanges } from '../read-snapshot.ts';
+import { readClockAndChangedKeys } from '../read-snapshot.ts';
 
 /**
  * The keys that changed up to a clock. `all` means that everything must be reread, because too much changed or the
@@ -32,7 +32,7 @@ export async function readFeedUpdate(
   store: Pick<EstateStore, 'snapshot'>,
   since: Clock | undefined,
 ): Promise<FeedUpdate> {
-  const { clock, changed } = await readChanges(store, since);
+  const { clock, changed } = await readClockAndChangedKeys(store, since);
   if (since === undefined) return { clock, changed: [] };
   // Inventories are not among the keys that clients are told of.
   return {

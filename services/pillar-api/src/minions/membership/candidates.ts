@@ -3,7 +3,7 @@ import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colon
 import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-store';
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
-import { readChanges } from '../../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
 import { getRuleSet } from './rule-set.ts';
 
@@ -60,7 +60,7 @@ export async function findChangedMinions(
   store: Estate['store'],
   since: Clock | undefined,
 ): Promise<string[] | undefined> {
-  const { changed } = await readChanges(store, since);
+  const { changed } = await readClockAndChangedKeys(store, since);
   if (changed === 'all') return undefined;
   return changed.flatMap((key) => /^(?:minion|inventory):(.*)/su.exec(key)?.[1] ?? []);
 }

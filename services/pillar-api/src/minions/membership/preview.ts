@@ -2,11 +2,11 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { filterByKind } from '../../estate/pipeline-types.ts';
+import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { previewWithWarnings } from '../../estate/preview-warnings.ts';
 import { formatMinionKey } from '../reach.ts';
-import { REGISTRAR } from '../register-minion.ts';
-import { warnIfUnplaced } from '../unplaced.ts';
+import { AUTO_REGISTRATION_AUTHOR } from '../register-minion.ts';
+import { warnIfOutsideExportedCollections } from '../unplaced.ts';
 import { serializeRule } from './rule.ts';
 
 const MAX_LISTED_MINIONS = 100;
@@ -70,8 +70,9 @@ export async function previewMemberships(
   // Saving a new minion unchanged confirms that it needs no other collections.
   if (
     !before ||
-    (before.registeredBy === REGISTRAR && record.collections.join() !== explicitCollections.join())
+    (before.registeredBy === AUTO_REGISTRATION_AUTHOR &&
+      record.collections.join() !== explicitCollections.join())
   )
-    warnings.push(...((await warnIfUnplaced(estate.store, record)).warnings ?? []));
-  return { minion: filterByKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
+    warnings.push(...((await warnIfOutsideExportedCollections(estate.store, record)).warnings ?? []));
+  return { minion: filterChangesByKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
 }

@@ -1,10 +1,10 @@
 import { ColonnadeError, decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import { getExplicitCollections, joinMemberships, type MinionRecord } from '@colonnade/estate-store';
-import { limitRuleMemberships, type RuleCandidate } from '@colonnade/merge';
+import { type CandidateMinion, limitRuleMemberships } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { buildMinionEvent } from '../../estate/estate-events.ts';
-import { type ChangeOutcome, createNamedActor } from '../../estate/pipeline-types.ts';
+import { type ChangeEvaluation, createRequestlessActor } from '../../estate/pipeline-types.ts';
 import { type MinionWithFacts, readMinionsWithFacts } from './candidates.ts';
 import { getRuleSet, type RuleSet } from './rule-set.ts';
 
@@ -17,7 +17,7 @@ const MAX_ATTEMPTS = 20;
 /** Returns the rule-based memberships of a minion that has no explicit ones, sorted by ID. */
 export async function findRuleMemberships(
   store: Pick<Store, 'listCollections'>,
-  candidate: RuleCandidate,
+  candidate: CandidateMinion,
 ): Promise<readonly string[]> {
   return limitRuleMemberships([], (await readRules(store)).findMatches(candidate));
 }
@@ -28,7 +28,7 @@ export async function findRuleMemberships(
  */
 export function computeImportedMemberships(
   ruleSet: RuleSet,
-  minion: RuleCandidate & Pick<MinionRecord, 'collections'>,
+  minion: CandidateMinion & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
   const matchedIds = [...new Set([...byRule, ...ruleSet.findMatches(minion)])].sort(compareCodePoints);
@@ -130,7 +130,7 @@ export function changesMemberships({ minion, collections }: MembershipUpdate): b
  * Builds the write that sets rule-based memberships. A tick of 0 means that the minion is written earlier in the same
  * change.
  */
-export function buildMembershipWrite(changes: readonly MembershipUpdate[]): ChangeOutcome['ruled'] {
+export function buildMembershipWrite(changes: readonly MembershipUpdate[]): ChangeEvaluation['ruled'] {
   return {
     records: changes.map(({ minion: before, collections }) => {
       const { byRule: _, ...rest } = before;
@@ -157,7 +157,7 @@ async function tryWrite(
     // The write that changed the rule or inventory has already passed the guard.
     await estate.submit({
       door: 'automatic',
-      actor: createNamedActor(author),
+      actor: createRequestlessActor(author),
       ...buildMembershipWrite(changes),
     });
     return true;

@@ -1,7 +1,7 @@
 import type { Clock, CollectionRecord } from '@colonnade/estate-store';
 import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { readChanges } from '../../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
 import { type CollectionRecordsById, findChangedMinions, readAffectedMinions } from './candidates.ts';
 import { changesMemberships, matchRules, reconcileMemberships } from './reconcile.ts';
@@ -25,7 +25,7 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
   let isFullCheckRequested = true;
 
   async function repair(checksAll: boolean): Promise<void> {
-    const { clock, changed } = await readChanges(store, lastSnapshot?.clock);
+    const { clock, changed } = await readClockAndChangedKeys(store, lastSnapshot?.clock);
     const isCacheValid = changed !== 'all' && !changed.includes('collections');
     const collections =
       (isCacheValid ? lastSnapshot?.collections : undefined) ?? (await store.listCollections());

@@ -1,13 +1,13 @@
 import type { CollectionRule } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
-import { createRuleMatcher, type RuleCandidate } from '@colonnade/merge';
+import { type CandidateMinion, createRuleMatcher } from '@colonnade/merge';
 import { memoizeByCollections } from '../../estate/collection-index.ts';
 import { parseRule } from './rule.ts';
 
 export type RuleSet = {
   hasRules: boolean;
   /** Returns the IDs of the collections whose rule matches, in sorted order. */
-  findMatches(candidate: RuleCandidate): readonly string[];
+  findMatches(candidate: CandidateMinion): readonly string[];
   /** Changes whenever a rule does. */
   mark: string;
 };

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, hooksGenerate, hooksProgress } from '@colonnade/contracts';
+import { ColonnadeError, hooksGenerationProgress, hooksRequestGeneration } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createStateEvidence } from './evidence.ts';
+import { createStateReliabilityMonitor } from './evidence.ts';
 import { recordMinionEvidence } from './record.ts';
 
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
@@ -13,12 +13,12 @@ test('states are trusted only while generations run and report, and a lost repor
   const runner = { nowMs: 0, asked: 0, isDown: false, isRefused: false, isDue: false, status: 'finished' };
   const request = async (endpoint: unknown) => {
     if (runner.isDown) throw new ColonnadeError('unavailable', 'hook-runner does not answer');
-    if (endpoint === hooksGenerate) runner.asked += 1;
-    if (endpoint === hooksProgress) return { running: null, is_due: runner.isDue, last: 'g1' };
+    if (endpoint === hooksRequestGeneration) runner.asked += 1;
+    if (endpoint === hooksGenerationProgress) return { running: null, is_due: runner.isDue, last: 'g1' };
     return { generations: [{ id: 'g1', status: runner.status, failed_count: 0 }] };
   };
   const bus = { listServices: async () => [], request } as unknown as Bus;
-  const evidence = createStateEvidence({
+  const evidence = createStateReliabilityMonitor({
     store,
     bus,
     isRefused: () => runner.isRefused,

@@ -3,9 +3,9 @@ import type { Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
   HEALTH_CHECKS,
-  hooksGenerate,
-  hooksGenerations,
-  hooksProgress,
+  hooksGenerationProgress,
+  hooksListGenerations,
+  hooksRequestGeneration,
   startCall,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -17,15 +17,15 @@ import { readClock, recordMinionEvidence } from './record.ts';
  * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
  * configuration or MongoDB's role is still that of an earlier release.
  */
-export type EvidenceGap =
+export type UnknownStatesReason =
   | { kind: 'older'; services: readonly string[] }
   | { kind: 'absent' | 'failed' | 'nats' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 
 /** Watches whether the stored states of minions can be trusted. */
-export type StateEvidence = {
+export type StateReliabilityMonitor = {
   /** Returns the result of the last `refresh`. */
-  gap(): EvidenceGap | undefined;
+  gap(): UnknownStatesReason | undefined;
   /** Listing the services takes a second, so this returns early if `signal` is aborted. An outage counts as a gap. */
   refresh(signal: AbortSignal): Promise<void>;
 };
@@ -43,18 +43,18 @@ const BUDGET_MS = 5000;
 /** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
 const REQUEST_INTERVAL_MS = 600_000;
 
-export function createStateEvidence({
+export function createStateReliabilityMonitor({
   store,
   bus,
   isRefused,
   nowMs = () => performance.now(),
-}: Deps): StateEvidence {
-  let gap: EvidenceGap | undefined = { kind: 'absent' };
+}: Deps): StateReliabilityMonitor {
+  let gap: UnknownStatesReason | undefined = { kind: 'absent' };
   /** Since when changes have waited while no generation ran, and the last generation at that time. */
   let waiting: { last: string | null; sinceMs: number } | undefined;
   let unreported: { sinceMs: number; requestedMs?: number } | undefined;
 
-  async function findGap(): Promise<EvidenceGap | undefined> {
+  async function findGap(): Promise<UnknownStatesReason | undefined> {
     const canStore = (await store.canStoreEvidence?.()) ?? true;
     const services = await bus.listServices();
     if (!canStore || isRefused()) {
@@ -71,11 +71,11 @@ export function createStateEvidence({
       return { kind: 'older', services: [...new Set(olderServices.map(({ name }) => name))].sort() };
     const incarnation = await recordNewMasters(store);
     const call = startCall(BUDGET_MS);
-    const { running, is_due: isDue, last: lastId } = await bus.request(hooksProgress, {}, call);
+    const { running, is_due: isDue, last: lastId } = await bus.request(hooksGenerationProgress, {}, call);
     if (!isDue || running !== null) waiting = undefined;
     else if (waiting?.last !== lastId) waiting = { last: lastId, sinceMs: nowMs() };
     const waitedMs = nowMs() - (waiting?.sinceMs ?? nowMs());
-    const [last] = (await bus.request(hooksGenerations, { limit: 1 }, call)).generations;
+    const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;
     if (last?.status === 'failed' && last.failed_count === 0) return { kind: 'failed' };
     if (waitedMs > HEALTH_CHECKS.minion_states.limits.overdueMs) return { kind: 'overdue', forMs: waitedMs };
     // A generation reports before it ends, so read the report second.
@@ -85,14 +85,14 @@ export function createStateEvidence({
     return undefined;
   }
 
-  async function requestFullReport(isRunning: boolean): Promise<EvidenceGap> {
+  async function requestFullReport(isRunning: boolean): Promise<UnknownStatesReason> {
     unreported ??= { sinceMs: nowMs() };
     const { sinceMs, requestedMs = Number.NEGATIVE_INFINITY } = unreported;
     // The running generation may be the one that was asked for, and can take minutes in a large estate.
     if (isRunning) return { kind: 'unreported', forMs: 0 };
     if (nowMs() - requestedMs > REQUEST_INTERVAL_MS) {
       const call = { ...startCall(BUDGET_MS), user: "pillar-api, to learn every minion's state" };
-      await bus.request(hooksGenerate, { all: false }, call);
+      await bus.request(hooksRequestGeneration, { all: false }, call);
       unreported = { sinceMs, requestedMs: nowMs() };
     }
     return { kind: 'unreported', forMs: nowMs() - sinceMs };
@@ -101,7 +101,7 @@ export function createStateEvidence({
   return {
     gap: () => gap,
     async refresh(signal) {
-      const stopped = Promise.withResolvers<EvidenceGap>();
+      const stopped = Promise.withResolvers<UnknownStatesReason>();
       using _listener = addAbortListener(signal, () => stopped.resolve({ kind: 'absent' }));
       try {
         gap = await Promise.race([findGap(), stopped.promise]);

@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, hooksGeneration, isFromFuture, startCall } from '@colonnade/contracts';
-import { type EstateStore, findMissingGeneration, type MinionStateRow } from '@colonnade/estate-store';
+import { ColonnadeError, hooksGetGeneration, isFromFuture, startCall } from '@colonnade/contracts';
+import { type EstateStore, findUnservedGeneration, type MinionStateRow } from '@colonnade/estate-store';
 
 type LostRefreshQuery = { incarnation: string; master: string; after?: string | undefined; beforeMs: number };
 
@@ -30,7 +30,11 @@ export function createLostRefreshFinder({
 
   async function lookUp(id: string): Promise<void> {
     try {
-      const generation = await bus.request(hooksGeneration, { id, check_queue: true }, startCall(BUDGET_MS));
+      const generation = await bus.request(
+        hooksGetGeneration,
+        { id, check_queue: true },
+        startCall(BUDGET_MS),
+      );
       if (generation.refresh !== 'waiting') wasFullyQueued.set(id, generation.is_fully_queued === true);
     } catch (error) {
       if (!(error instanceof ColonnadeError)) throw error;
@@ -62,4 +66,4 @@ export function createLostRefreshFinder({
   };
 }
 
-const getMissingGeneration = (row: MinionStateRow): string => findMissingGeneration(row) ?? '';
+const getMissingGeneration = (row: MinionStateRow): string => findUnservedGeneration(row) ?? '';

@@ -6,11 +6,15 @@ import { openSqliteStore, parseMasterHosts } from '@colonnade/estate-store';
 import { putMaster, putMinion, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { HealthEvidence } from '../../health/evidence.ts';
-import { unlistedKeysCheck } from '../../health/unlisted-keys.ts';
+import { emptySaltKeyListCheck } from '../../health/unlisted-keys.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 import { readClock, recordMinionEvidence } from './record.ts';
-import { createSilenceTracker, findSilentSinceMs, type ReportReception } from './silence.ts';
+import {
+  createMasterSilenceTracker,
+  findMasterSilentSinceMs,
+  type MasterReportReception,
+} from './silence.ts';
 
 const MINUTE_MS = 60_000;
 const master = 'm1';
@@ -106,25 +110,25 @@ test('silence counts only while Colonnade can listen, and a working master forge
   await using world = await start();
   const { store, clock } = world;
   await world.report({ summary });
-  let markSilentHosts = createSilenceTracker({ store });
+  let markSilentHosts = createMasterSilenceTracker({ store });
   let nowMs = Date.now();
-  const isSilentAfter = async (minutes: number, reception: ReportReception = 'yes') => {
+  const isSilentAfter = async (minutes: number, reception: MasterReportReception = 'yes') => {
     for (let i = 0; i < minutes; i++) {
       nowMs += MINUTE_MS;
       await markSilentHosts(reception, nowMs);
     }
-    return findSilentSinceMs(await world.readMaster(), nowMs) !== undefined;
+    return findMasterSilentSinceMs(await world.readMaster(), nowMs) !== undefined;
   };
   assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
   nowMs += 60 * MINUTE_MS;
   assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
-  markSilentHosts = createSilenceTracker({ store });
+  markSilentHosts = createMasterSilenceTracker({ store });
   assert.equal(await isSilentAfter(5), false, 'after a restart');
   assert.deepEqual([await isSilentAfter(9, 'older'), await isSilentAfter(64)], [false, false]);
   assert.equal(await isSilentAfter(1), true);
 
   nowMs += 8 * 24 * 60 * MINUTE_MS;
-  markSilentHosts = createSilenceTracker({ store });
+  markSilentHosts = createMasterSilenceTracker({ store });
   assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
   await store.recordMinionEvidence({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);
@@ -138,7 +142,7 @@ test('a master without keys gets a warning only while it has minions', async () 
   await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
   const fleet = { masters: [master], reports: [await world.readMaster()] };
   const evidence = { store, fleet } as unknown as HealthEvidence;
-  assert.deepEqual(await unlistedKeysCheck.run(evidence), []);
+  assert.deepEqual(await emptySaltKeyListCheck.run(evidence), []);
   await writeTick(store, putMinion(master, 'web'));
-  assert.match(JSON.stringify(await unlistedKeysCheck.run(evidence)), /colonnade minion delete m1 ID/u);
+  assert.match(JSON.stringify(await emptySaltKeyListCheck.run(evidence)), /colonnade minion delete m1 ID/u);
 });

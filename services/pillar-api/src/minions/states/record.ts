@@ -1,5 +1,10 @@
-import { type Bus, createRoute, type Route } from '@colonnade/bus';
-import { clipText, estateRecordOutcomes, estateRecordVerdicts, zMinionPath } from '@colonnade/contracts';
+import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
+import {
+  clipText,
+  estateRecordGenerationVerdicts,
+  estateRecordRequestOutcomes,
+  zMinionPathParams,
+} from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import { requireInventorySender } from '../../auth/rights.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
@@ -24,17 +29,20 @@ export async function recordMinionEvidence(
 }
 
 /** The bus endpoints on which mergers and hook-runner report about minions. */
-export function createMinionReportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
+export function createMinionReportBusRoutes(
+  store: EstateStore,
+  bus: Pick<Bus, 'request'>,
+): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
-    createRoute(estateRecordOutcomes, async ({ outcomes, served, status }) => {
+    createBusRoute(estateRecordRequestOutcomes, async ({ outcomes, served, status }) => {
       if (status !== undefined)
         return await handleMasterStatus({ store, findLost }, status, await readClock(store));
       const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
       await recordMinionEvidence(store, { outcomes, masters });
       return {};
     }),
-    createRoute(estateRecordVerdicts, async ({ generation: id, verdicts, end }) => {
+    createBusRoute(estateRecordGenerationVerdicts, async ({ generation: id, verdicts, end }) => {
       await recordMinionEvidence(store, { generation: { id, verdicts, end } });
       return {};
     }),
@@ -67,7 +75,7 @@ export async function recordRefusedInventory(
 function parseMinion(body: string): { master: string; id: string } | undefined {
   try {
     const { master, minion_id: id } = JSON.parse(body);
-    return zMinionPath.parse({ master, id });
+    return zMinionPathParams.parse({ master, id });
   } catch {
     return undefined;
   }

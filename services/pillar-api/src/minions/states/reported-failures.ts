@@ -1,7 +1,7 @@
 import {
   type MasterStatus,
   type MinionFailureKind,
-  type MinionOutcome,
+  type MinionRequestOutcome,
   type StatusSummary,
   zMinionId,
 } from '@colonnade/contracts';
@@ -34,7 +34,7 @@ export async function findNewFailures(
   store: Pick<EstateStore, 'getMinionStates'>,
   incarnation: string,
   { master, host, at_ms: reportedMs, summary }: MasterStatus,
-): Promise<MinionOutcome[]> {
+): Promise<MinionRequestOutcome[]> {
   const failures = (summary?.failures ?? []).filter(
     ({ id, age_ms }) => age_ms < reportedMs && zMinionId.safeParse(id).success,
   );

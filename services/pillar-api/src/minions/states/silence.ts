@@ -1,9 +1,9 @@
 import { HEALTH_CHECKS } from '@colonnade/contracts';
-import { type EstateStore, parseMasterHosts, type ReportRow } from '@colonnade/estate-store';
+import { type EstateStore, type LastSeenReportRow, parseMasterHosts } from '@colonnade/estate-store';
 import { readClock } from './record.ts';
 
 /** Whether a report would get through. `older`: an earlier release is running, which refuses or ignores reports. */
-export type ReportReception = 'yes' | 'no' | 'older';
+export type MasterReportReception = 'yes' | 'no' | 'older';
 
 const { silentMs, forgottenMs } = HEALTH_CHECKS.master_reports.limits;
 /** A longer pause between two checks means that this process was suspended, or that its clock was stepped. */
@@ -12,15 +12,18 @@ const MAX_PAUSE_MS = 150_000;
 const REFUSAL_BACKOFF_MS = 3_600_000;
 
 /** Returns when a master was last heard, if it used to report but now neither reports nor receives pillars. */
-export function findSilentSinceMs(report: ReportRow | undefined, nowMs: number): number | undefined {
+export function findMasterSilentSinceMs(
+  report: LastSeenReportRow | undefined,
+  nowMs: number,
+): number | undefined {
   const { hosts } = parseMasterHosts(report);
   if (hosts.length === 0 || !hosts.every(({ isSilent }) => isSilent)) return undefined;
-  const lastContactMs = getLastContactMs(report);
+  const lastContactMs = getLastMasterContactMs(report);
   return Math.abs(nowMs - lastContactMs) > silentMs ? lastContactMs : undefined;
 }
 
 /** Returns the time of a master's last report or pillar, or else when Colonnade began to wait for one. */
-export function getLastContactMs(report: ReportRow | undefined): number {
+export function getLastMasterContactMs(report: LastSeenReportRow | undefined): number {
   return Math.max(report?.servedAtMs ?? report?.seenAtMs ?? 0, parseMasterHosts(report).hosts[0]?.atMs ?? 0);
 }
 
@@ -28,11 +31,11 @@ export function getLastContactMs(report: ReportRow | undefined): number {
  * Returns a function that marks the hosts that have stopped reporting. Call it at least once a minute. Any break in
  * reception restarts the wait, so an outage or a restart is never blamed on a master.
  */
-export function createSilenceTracker({ store }: { store: EstateStore }) {
+export function createMasterSilenceTracker({ store }: { store: EstateStore }) {
   let lastCheckMs = 0;
   let receivingSinceMs = 0;
   let olderAtMs = 0;
-  return async (reception: ReportReception, nowMs = Date.now()): Promise<void> => {
+  return async (reception: MasterReportReception, nowMs = Date.now()): Promise<void> => {
     if (reception !== 'yes' || Math.abs(nowMs - lastCheckMs) > MAX_PAUSE_MS) receivingSinceMs = nowMs;
     olderAtMs = reception === 'older' ? nowMs : Math.min(olderAtMs, nowMs);
     lastCheckMs = nowMs;
@@ -53,10 +56,10 @@ export function createSilenceTracker({ store }: { store: EstateStore }) {
   };
 }
 
-function findSilenceChange(master: string, report: ReportRow | undefined, nowMs: number) {
+function findSilenceChange(master: string, report: LastSeenReportRow | undefined, nowMs: number) {
   const silentBeforeMs = nowMs - silentMs;
   // Counting from the master's last sign of life keeps the hosts of one that is entirely silent.
-  const forgetBeforeMs = Math.min(getLastContactMs(report), nowMs) - forgottenMs;
+  const forgetBeforeMs = Math.min(getLastMasterContactMs(report), nowMs) - forgottenMs;
   const isDue = parseMasterHosts(report).hosts.some(
     ({ atMs, isSilent }) => atMs < (isSilent ? forgetBeforeMs : silentBeforeMs),
   );

@@ -1,21 +1,21 @@
 import { setImmediate } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
 import {
-  findMissingGeneration,
+  findUnservedGeneration,
+  type LastSeenReportRow,
   type MinionFilter,
   type MinionRecord,
   type MinionStateRow,
   type Page,
-  type ReportRow,
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { toIsoTime } from '../../estate/view-fields.ts';
-import type { StateEvidence } from './evidence.ts';
-import { findSilentSinceMs, getLastContactMs } from './silence.ts';
+import type { StateReliabilityMonitor } from './evidence.ts';
+import { findMasterSilentSinceMs, getLastMasterContactMs } from './silence.ts';
 
 export type MinionStatusDeps = {
   estate: Pick<Estate, 'store' | 'incarnation'>;
-  evidence: Pick<StateEvidence, 'gap'>;
+  evidence: Pick<StateReliabilityMonitor, 'gap'>;
   config: { masterSilenceS: number };
 };
 export type MinionWithStatus = MinionRecord & { status: MinionStatus; unseenSinceMs: number | undefined };
@@ -65,11 +65,11 @@ export async function addMinionStatus(
 }
 
 /** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
-function getMasterActivity(report: ReportRow | undefined, silenceS: number) {
+function getMasterActivity(report: LastSeenReportRow | undefined, silenceS: number) {
   if (report === undefined) return undefined;
   const nowMs = Date.now();
-  const lastContactMs = getLastContactMs(report);
-  const hasStopped = findSilentSinceMs(report, nowMs) !== undefined;
+  const lastContactMs = getLastMasterContactMs(report);
+  const hasStopped = findMasterSilentSinceMs(report, nowMs) !== undefined;
   const isIdle = silenceS > 0 && nowMs - lastContactMs > 1000 * silenceS;
   return {
     hasStopped,
@@ -143,7 +143,7 @@ export function redactErrorCause(status: MinionStatus): MinionStatus {
 function toStatusView(row: MinionStateRow | undefined, hasGap: boolean): MinionStatus {
   if (row === undefined) return { state: 'unknown' };
   const { askedAtMs, servedAtMs, pillarenv, code, reason = '', rejectedGeneration } = row;
-  const missingGeneration = findMissingGeneration(row);
+  const missingGeneration = findUnservedGeneration(row);
   return {
     state: toDisplayState(row.state, hasGap),
     ...(askedAtMs !== undefined && { last_request_at: toIsoTime(askedAtMs) }),

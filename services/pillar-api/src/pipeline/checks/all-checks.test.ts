@@ -7,11 +7,15 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { importEstate } from '../../bulk/import.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
-import { type ChangeRequest, createNamedActor, type EntryPoint } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeEntryPoint,
+  type ChangeRequest,
+  createRequestlessActor,
+} from '../../estate/pipeline-types.ts';
 import { previewWarnings } from '../../estate/preview-warnings.ts';
-import { readChanges } from '../../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { type FilesPlanDeps, type FilesPlanOptions, planFiles } from '../../git/plan.ts';
-import { ENTRY_POINTS } from '../entry-points.ts';
+import { ENTRY_POINT_RULES } from '../entry-points.ts';
 import { createEstate } from '../submit.ts';
 import { CHANGE_CHECKS } from './all-checks.ts';
 import type { ChangeCheck } from './check.ts';
@@ -51,19 +55,19 @@ const estateDeps = {
 };
 const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
 const deps = { ...estateDeps, estate } as unknown as FilesPlanDeps;
-const actor = createNamedActor('ann');
+const actor = createRequestlessActor('ann');
 const principal = { sub: 'ann', ...computeRights({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
 const { signal } = new AbortController();
 const REFUSAL = /forbidden is a bad name/u;
 
-function create(entryPoint: EntryPoint, name: string): ChangeRequest {
+function create(entryPoint: ChangeEntryPoint, name: string): ChangeRequest {
   const record = { pid: name, ...rootTarget, name, value: 1n, isSecret: false };
   const mutations: Mutation[] = [{ kind: 'pillar.create', record }];
   return { door: entryPoint, actor, mutations };
 }
 
 test('a new check refuses and warns at every door, also in a stored proposal', async () => {
-  for (const entryPoint of Object.keys(ENTRY_POINTS) as EntryPoint[]) {
+  for (const entryPoint of Object.keys(ENTRY_POINT_RULES) as ChangeEntryPoint[]) {
     await assert.rejects(estate.submit(create(entryPoint, 'forbidden')), REFUSAL, entryPoint);
     await assert.rejects(
       estate.submit({ ...create(entryPoint, 'forbidden'), proposal: {} }),
@@ -114,7 +118,7 @@ test('a new check sees the pillars and the other records of a plan', async () =>
     const head = {
       kind: 'head',
       records: 1,
-      seen: (await readChanges(store)).clock.tick,
+      seen: (await readClockAndChangedKeys(store)).clock.tick,
       max_deletions: 100,
     };
     const request = { head, records: [{ line: 2, record }], principal, actor, signal };

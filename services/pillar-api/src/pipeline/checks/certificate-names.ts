@@ -3,30 +3,35 @@ import type { Mutation } from '@colonnade/estate-store';
 import { readEstateDiff } from '../../effects/estate-diff.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { filterByKind } from '../../estate/pipeline-types.ts';
-import { type CertificateClaim, findTakenNames } from '../../generated-values/protected-names.ts';
+import { filterChangesByKind } from '../../estate/pipeline-types.ts';
+import {
+  findCertificateNameConflicts,
+  type PendingMinionCertificate,
+} from '../../generated-values/protected-names.ts';
 import { listCertificateRecipes } from '../../generated-values/slots.ts';
-import { movesMinions } from '../records.ts';
+import { canChangeMinionScopes } from '../records.ts';
 import type { ChangeCheck } from './check.ts';
-import { findRecipeGains } from './recipes.ts';
+import { findMinionsGainingRecipes } from './recipes.ts';
 
 /**
  * Finds a minion that would gain a certificate with the name of a protected minion. Nothing waives this check, because
  * the change does not touch the protected minion, so no approver would see it.
  */
-export const certificateNameCheck: ChangeCheck = {
+export const protectedCertificateNameCheck: ChangeCheck = {
   name: 'certificateNames',
   finds: "a certificate with a protected minion's name",
   reads: 'minions',
   async run({ store }, { mutations, records }) {
-    const writesRecipe = filterByKind(records, 'pillar').some(
+    const writesRecipe = filterChangesByKind(records, 'pillar').some(
       ({ after }) => listCertificateRecipes(after).length > 0,
     );
-    if (!writesRecipe && !(movesMinions(records) && (await hasOutlines(store)))) return [];
+    if (!writesRecipe && !(canChangeMinionScopes(records) && (await hasOutlines(store)))) return [];
     const protections = await store.listProtections();
     if (protections.length === 0) return [];
     const { claims, ...fleet } = await findClaims(store, mutations);
-    const [conflict] = (await findTakenNames(store, { protections, ...fleet }, claims)).values();
+    const [conflict] = (
+      await findCertificateNameConflicts(store, { protections, ...fleet }, claims)
+    ).values();
     if (conflict === undefined) return [];
     const advice = "Nothing was written. Use another minion ID, or change the recipe's names";
     const error = new ColonnadeError('conflict', `${conflict.message}. ${advice}`);
@@ -37,8 +42,8 @@ export const certificateNameCheck: ChangeCheck = {
 async function findClaims(store: Estate['store'], mutations: readonly Mutation[]) {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
-  const claims: CertificateClaim[] = [];
-  for await (const { minion, gained } of findRecipeGains(view, change, listCertificateRecipes))
+  const claims: PendingMinionCertificate[] = [];
+  for await (const { minion, gained } of findMinionsGainingRecipes(view, change, listCertificateRecipes))
     for (const source of gained) claims.push({ minion, source });
   return { claims, collections: change.fleets[1], changed: change.minions[1] };
 }

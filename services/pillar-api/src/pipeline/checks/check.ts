@@ -4,12 +4,12 @@ import type { VisiblePillarNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
 import {
-  type ChangeOutcome,
+  type ChangeEvaluation,
   type ChangeProblem,
   type ChangeRequest,
-  filterByKind,
+  filterChangesByKind,
 } from '../../estate/pipeline-types.ts';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import type { SchemaEngine } from '../../schemas/schema-engine.ts';
 
 /** One entry of all-checks.ts. It applies at every entry point, unless entry-points.ts makes an exception. */
@@ -30,15 +30,15 @@ export type ChangeCheckDeps = {
   store: Estate['store'];
   references: ReferenceCache;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
-  kms: Pick<Kms, 'listAuthorities'>;
-  checkSyntax(records: ChangeOutcome['records']): Promise<void>;
+  kms: Pick<KmsClient, 'listAuthorities'>;
+  checkSyntax(records: ChangeEvaluation['records']): Promise<void>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (RoleScope & { holder: string })[];
 };
 
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
-} & Pick<ChangeOutcome, 'records' | 'mutations' | 'effects'> & {
+} & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'> & {
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */
     principal: Principal | undefined;
     /** Finds pillars as they will be after the change. An import or an apply finds the stored ones. */
@@ -50,10 +50,10 @@ export type ChangeFinding = Pick<ChangeProblem, 'detail'> &
   Partial<Pick<ChangeProblem, 'error'> & { pillarenv: string; name: string }>;
 
 /** Limits what a message tells a caller with scoped roles. A repository's plan shows its effects anyway. */
-export function getVisibleNames({ actor, bulk, records }: CheckSubject): VisiblePillarNames {
+export function getVisiblePillarNames({ actor, bulk, records }: CheckSubject): VisiblePillarNames {
   const readsAll = actor.request?.principal.access.estateWide.has('estate:read') ?? true;
   if (readsAll || bulk !== undefined) return undefined;
-  return filterByKind(records, 'pillar').flatMap(({ before, after }) =>
+  return filterChangesByKind(records, 'pillar').flatMap(({ before, after }) =>
     [before?.name ?? [], after?.name ?? []].flat(),
   );
 }

@@ -1,7 +1,7 @@
 // These two checks read the result of one pass over the minions, which compare.ts makes.
 import { ColonnadeError } from '@colonnade/contracts';
 import { describeBrokenReferences, describeSchemaViolations } from '../../effects/describe.ts';
-import { type ChangeCheck, getVisibleNames } from './check.ts';
+import { type ChangeCheck, getVisiblePillarNames } from './check.ts';
 
 export const referenceCheck: ChangeCheck = {
   name: 'references',
@@ -10,7 +10,7 @@ export const referenceCheck: ChangeCheck = {
   async run(_, subject) {
     const broken = subject.effects?.broken ?? [];
     if (broken.length === 0) return [];
-    const detail = `this would break references: ${describeBrokenReferences(broken, getVisibleNames(subject))}`;
+    const detail = `this would break references: ${describeBrokenReferences(broken, getVisiblePillarNames(subject))}`;
     const summary = `${detail}. Nothing was written. Fix these first`;
     const error = new ColonnadeError('conflict', `${summary}, or write anyway with --force (?force=true)`, {
       reason: 'breaks_references',
@@ -26,7 +26,7 @@ export const schemaCheck: ChangeCheck = {
   reads: 'minions',
   async run(_, subject) {
     if (subject.effects?.misfits === undefined) return [];
-    const detail = describeSchemaViolations(subject.effects.misfits, getVisibleNames(subject));
+    const detail = describeSchemaViolations(subject.effects.misfits, getVisiblePillarNames(subject));
     const advice = 'Nothing was written. Fix the values or change the schema';
     const error = new ColonnadeError('unprocessable', `${detail}. ${advice}`, { reason: 'breaks_schema' });
     return [{ detail, error }];

@@ -13,8 +13,8 @@ import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
-import { createNamedActor, type EntryPoint } from '../../estate/pipeline-types.ts';
-import { readChanges } from '../../estate/read-snapshot.ts';
+import { type ChangeEntryPoint, createRequestlessActor } from '../../estate/pipeline-types.ts';
+import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { createEstate } from '../submit.ts';
 
 const resources = new AsyncDisposableStack();
@@ -31,14 +31,14 @@ const estate = createEstate({
   createGate: () => (attempt) => attempt.commit({}),
 });
 
-function submit(role: Role | ScopedRole, entryPoint: EntryPoint, mutation: Mutation) {
+function submit(role: Role | ScopedRole, entryPoint: ChangeEntryPoint, mutation: Mutation) {
   const assignedRoles =
     typeof role === 'string' ? { roles: [role], scopedRoles: [] } : { roles: [], scopedRoles: [role] };
   const principal = { sub: 'ann', ...computeRights(assignedRoles, store) } as Principal;
   const request = { principal, call: startCall(60_000), isReviewable: true };
   return estate.submit({
     door: entryPoint,
-    actor: { ...createNamedActor('ann'), request },
+    actor: { ...createRequestlessActor('ann'), request },
     mutations: [mutation],
   });
 }
@@ -79,7 +79,7 @@ const deliveringTask: Mutation = {
 };
 
 /** Each change, a role that may not make it, and the permission that it lacks. Later ones build on earlier ones. */
-const CHANGES: [EntryPoint, Mutation, Role | ScopedRole, string][] = [
+const CHANGES: [ChangeEntryPoint, Mutation, Role | ScopedRole, string][] = [
   ['membership', { kind: 'master.put', expect: 'absent', record: master }, 'editor', 'master:write'],
   ['membership', putCollection('web'), 'viewer', 'collection:write'],
   ['membership', putCollection('db'), WEB, 'collection:write'],
@@ -108,10 +108,10 @@ const CHANGES: [EntryPoint, Mutation, Role | ScopedRole, string][] = [
 
 test('the pipeline refuses a caller who lacks a permission, before anything is written', async () => {
   for (const [entryPoint, mutation, role, permission] of CHANGES) {
-    const { clock } = await readChanges(store);
+    const { clock } = await readClockAndChangedKeys(store);
     const refusal = { code: 'forbidden', message: new RegExp(`needs the permission ${permission} `, 'u') };
     await assert.rejects(submit(role, entryPoint, mutation), refusal, mutation.kind);
-    assert.deepEqual((await readChanges(store)).clock, clock);
+    assert.deepEqual((await readClockAndChangedKeys(store)).clock, clock);
     assert.equal((await submit('admin', entryPoint, mutation)).clock.tick, clock.tick + 1);
   }
 });

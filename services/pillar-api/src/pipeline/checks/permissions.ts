@@ -6,20 +6,20 @@ import type { Principal } from '../../auth/authenticate.ts';
 import {
   createPermissionFilter,
   requireInventorySender,
-  requireNamePermission,
   requirePermission,
   requirePermissionOn,
+  requireSaltControlNamePermission,
 } from '../../auth/rights.ts';
 import type {
-  ChangeOutcome,
+  ChangeEntryPoint,
+  ChangeEvaluation,
   ChangeProblem,
-  EntryPoint,
-  MinionChange,
-  PillarChange,
+  MinionRecordChange,
+  PillarRecordChange,
   RecordChange,
 } from '../../estate/pipeline-types.ts';
-import { isGenerated } from '../../generated-values/slots.ts';
-import { ENTRY_POINTS, isCheckEnforced } from '../entry-points.ts';
+import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
+import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
 
@@ -52,11 +52,11 @@ const ESTATE_WIDE_PERMISSIONS = {
 export async function authorizeRecordChange(
   deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: EntryPoint,
+  entryPoint: ChangeEntryPoint,
   record: RecordChange,
 ): Promise<void> {
   const { id: tgtId, master = '' } = record;
-  if (ENTRY_POINTS[entryPoint].copiesRecords)
+  if (ENTRY_POINT_RULES[entryPoint].copiesRecords)
     for (const permission of listCopyPermissions(principal, record))
       requirePermission(principal.access.estateWide, permission);
   switch (record.kind) {
@@ -94,18 +94,18 @@ function* listCopyPermissions({ sub }: Principal, record: RecordChange): Generat
 async function authorizePillar(
   deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: EntryPoint,
-  pillar: PillarChange,
+  entryPoint: ChangeEntryPoint,
+  pillar: PillarRecordChange,
 ) {
   const { before, after, isPurged, deferred } = pillar;
-  const { saltNames } = ENTRY_POINTS[entryPoint];
+  const { saltNames } = ENTRY_POINT_RULES[entryPoint];
   if (isPurged) requirePermission(principal.access.estateWide, 'pillar:purge-history');
   for (const side of [before, after].filter((draft) => draft !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
-    if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
+    if (isMinionGeneratedPillar(side)) requirePermission(principal.permissions, 'pillar:write');
     else await requirePermissionOn(principal, 'pillar:write', side);
     if (saltNames === 'all' || (saltNames === 'written' && side === after))
-      requireNamePermission(principal, side.name);
+      requireSaltControlNamePermission(principal, side.name);
   }
   await authorizeSecretPlacement(deps, principal, pillar);
   if (before !== undefined && deferred?.step === 'unseal')
@@ -134,7 +134,10 @@ async function authorizeCollection(
  * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
  * on that collection. A moved or renamed minion counts as new, and joins all of its collections again.
  */
-async function authorizeMemberships(principal: Principal, { before, after }: MinionChange): Promise<void> {
+async function authorizeMemberships(
+  principal: Principal,
+  { before, after }: MinionRecordChange,
+): Promise<void> {
   if (after === undefined) return;
   const getExplicitIds = (minion: MinionRecord | undefined) =>
     new Set(minion && getExplicitCollections(minion));
@@ -151,12 +154,12 @@ async function authorizeMemberships(principal: Principal, { before, after }: Min
 export async function authorizeProposal(
   deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: EntryPoint,
-  { records, pillars, faults }: ChangeOutcome,
+  entryPoint: ChangeEntryPoint,
+  { records, pillars, faults }: ChangeEvaluation,
 ): Promise<void> {
   for (const record of records) await authorizeRecordChange(deps, principal, entryPoint, record);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
-  if (forcedProblem !== undefined && !(await canBreakMerges(principal, pillars)))
+  if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;
 }
 
@@ -164,9 +167,9 @@ export async function authorizeProposal(
  * Whether the caller may force a change that breaks merges. That takes permission for all names in the scope, because a
  * minion whose merge fails loses its whole pillar.
  */
-export async function canBreakMerges(
+export async function canForceBreakingChange(
   principal: Principal,
-  pillars: readonly PillarChange[],
+  pillars: readonly PillarRecordChange[],
 ): Promise<boolean> {
   const canWrite = await createPermissionFilter(principal, 'pillar:write');
   const writtenPillars = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());

@@ -1,7 +1,7 @@
 // Checks `per: minion` recipes, whose cost and certificate names depend on the minions that receive them.
 
 import {
-  type Authority,
+  type CertificateAuthority,
   ColonnadeError,
   collectionEnv,
   LIMITS,
@@ -14,18 +14,22 @@ import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/e
 import { BASE_ENV } from '@colonnade/merge';
 import { stringifyCanonical } from '@colonnade/value';
 import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
-import { findReach, streamAffectedMinions } from '../../effects/affected-minions.ts';
+import { findAffectedCollections, streamAffectedMinions } from '../../effects/affected-minions.ts';
 import { mapBeforeAfter } from '../../effects/before-after.ts';
 import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/estate-diff.ts';
 import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { MinionMemberships } from '../../effects/simulate-mutations.ts';
-import { type ChangeProblem, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeProblem,
+  filterChangesByKind,
+  type PillarRecordChange,
+} from '../../estate/pipeline-types.ts';
 import { listPerMinionRecipes, type RecipeSource } from '../../generated-values/slots.ts';
 import { formatMinionKey } from '../../minions/reach.ts';
 import { resolveRecipeForScope } from '../../secrets/outlines/generated-state.ts';
-import { movesMinions } from '../records.ts';
-import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisibleNames } from './check.ts';
+import { canChangeMinionScopes } from '../records.ts';
+import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisiblePillarNames } from './check.ts';
 
 const LIST_BUDGET_MS = 5000;
 
@@ -33,7 +37,7 @@ const LIST_BUDGET_MS = 5000;
  * Enforces the recipe limit on a single pillar, even if no minion receives it yet.
  * @throws ColonnadeError `unprocessable`
  */
-export function checkPillarRecipeLimit({ before, after }: PillarChange): void {
+export function checkPillarRecipeLimit({ before, after }: PillarRecordChange): void {
   const count = listPerMinionRecipes(after).length;
   if (count > LIMITS.recipesPerMinion && count > listPerMinionRecipes(before).length)
     throw buildLimitFinding('a minion with this pillar', count).error;
@@ -50,12 +54,12 @@ export const recipeLimitCheck: ChangeCheck = {
   },
 };
 
-export const certificateCheck: ChangeCheck = {
+export const unsignableCertificateCheck: ChangeCheck = {
   name: 'certificates',
   finds: 'a certificate that the CA refuses',
   reads: 'minions',
   async run(deps, subject) {
-    let authorities: readonly Authority[] | undefined;
+    let authorities: readonly CertificateAuthority[] | undefined;
     for await (const { minionLabel, minion, gained } of findGainsAbove(0, deps, subject)) {
       for (const source of gained.filter(({ recipe }) => recipe.type === 'certificate')) {
         authorities ??= await deps.kms.listAuthorities(startCall(LIST_BUDGET_MS));
@@ -75,29 +79,29 @@ export const certificateCheck: ChangeCheck = {
   },
 };
 
-/** Like `findRecipeGains`, but reads no minion unless the whole estate would have more than `threshold` recipes. */
+/** Like `findMinionsGainingRecipes`, but reads no minion unless the whole estate would have more than `threshold` recipes. */
 async function* findGainsAbove(
   threshold: number,
   { store, references }: ChangeCheckDeps,
   subject: CheckSubject,
 ) {
   const { mutations, records } = subject;
-  let maxRecipes = filterByKind(records, 'pillar').reduce(
+  let maxRecipes = filterChangesByKind(records, 'pillar').reduce(
     (sum, { after }) => sum + listPerMinionRecipes(after).length,
     0,
   );
-  if (maxRecipes === 0 && !movesMinions(records)) return;
+  if (maxRecipes === 0 && !canChangeMinionScopes(records)) return;
   if (maxRecipes <= threshold && (await hasOutlines(store)))
     for (const count of (await references()).recipes.values()) maxRecipes += count;
   if (maxRecipes <= threshold) return;
-  const hidesMinions = getVisibleNames(subject) !== undefined;
+  const hidesMinions = getVisiblePillarNames(subject) !== undefined;
   await using view = await store.openView();
-  for await (const gain of findRecipeGains(view, await readEstateDiff(view, mutations)))
+  for await (const gain of findMinionsGainingRecipes(view, await readEstateDiff(view, mutations)))
     yield { ...gain, minionLabel: hidesMinions ? 'a minion' : formatMinionKey(gain.minion) };
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
-export async function* findRecipeGains(
+export async function* findMinionsGainingRecipes(
   view: EstateView,
   change: EstateDiff,
   listSources = listPerMinionRecipes,
@@ -114,7 +118,7 @@ export async function* findRecipeGains(
     .map(splitMinionKey)
     .map(({ master, id }) => minionEnv(id, master));
   const { byScope, keys, load } = createRecipeReader(view, change, listSources);
-  const reach = findReach(change, changedScopes);
+  const reach = findAffectedCollections(change, changedScopes);
   // A moved minion may keep as many recipes as it had under its former name.
   const movedMinion = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
   const sharedScopes = collectSharedScopes(
@@ -190,7 +194,7 @@ function createRecipeReader(
 }
 
 function findSigningProblem(
-  authorities: readonly Authority[],
+  authorities: readonly CertificateAuthority[],
   source: RecipeSource,
   minion: MinionMemberships,
 ): string | undefined {

@@ -1,6 +1,6 @@
 import type { RoleScope } from '@colonnade/contracts';
 import { isSignIn, isTokenLive } from '../../auth/api-token.ts';
-import { filterByKind } from '../../estate/pipeline-types.ts';
+import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import type { ChangeCheck } from './check.ts';
 
 const MAX_LISTED_HOLDERS = 5;
@@ -11,7 +11,7 @@ export const renamedScopeCheck: ChangeCheck = {
   finds: "a collection's rename that changes what the scope of a token or sign-in role means",
   reads: 'minions',
   async run({ store, listSignInRoles }, { records, actor }) {
-    const collections = filterByKind(records, 'collection');
+    const collections = filterChangesByKind(records, 'collection');
     const deleted = collections.filter(({ after }) => after === undefined);
     const created = collections.filter(({ before }) => before === undefined);
     if (deleted.length === 0 || created.length === 0) return [];

@@ -1,11 +1,11 @@
 import {
   type CollectionRule,
-  getRuleWarnings,
+  getSubnetPatternWarnings,
   listRuleConditions,
   type RuleCondition,
 } from '@colonnade/contracts';
 import { parseValue, stringifyCanonical, type Value } from '@colonnade/value';
-import { filterByKind } from '../../estate/pipeline-types.ts';
+import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { findRuleWarnings } from '../../minions/membership/rule-warnings.ts';
 import type { ChangeCheck } from './check.ts';
 
@@ -16,7 +16,7 @@ export const ruleFieldCheck: ChangeCheck = {
     'a rule that tests a field that no inventory has, compares text with a number, or has a subnet for a pattern',
   reads: 'minions',
   async run({ store }, { records, mutations, bulk, proposal, signal }) {
-    const changed = filterByKind(records, 'collection').filter(
+    const changed = filterChangesByKind(records, 'collection').filter(
       ({ before, after }) => before?.rule !== after?.rule,
     );
     if (changed.length === 0) return [];
@@ -35,7 +35,7 @@ export const ruleFieldCheck: ChangeCheck = {
     );
     // Files and imports get this warning as they are read, along with its line.
     const subnetWarnings = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
-      getRuleWarnings({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
+      getSubnetPatternWarnings({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
     );
     return [...subnetWarnings, ...(await findRuleWarnings(store, rules, incomingFacts, signal))].map(
       (detail) => ({ detail }),

@@ -1,17 +1,17 @@
 import type { MergeWarning } from '@colonnade/contracts';
-import type { ChangeOutcome, ChangeProblem } from '../../estate/pipeline-types.ts';
-import { type CheckVerdicts, getVerdicts } from '../entry-points.ts';
+import type { ChangeEvaluation, ChangeProblem } from '../../estate/pipeline-types.ts';
+import { type CheckEnforcementLevels, getCheckEnforcementLevels } from '../entry-points.ts';
 import { CHANGE_CHECKS } from './all-checks.ts';
 import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 
-export type CheckResults = Pick<ChangeOutcome, 'faults' | 'warnings'>;
+export type CheckResults = Pick<ChangeEvaluation, 'faults' | 'warnings'>;
 
 /** Runs the checks of one step in order, and sorts their findings by the entry point's verdicts. */
 export async function runChangeChecks(
   deps: ChangeCheckDeps,
   step: ChangeCheck['reads'],
   subject: CheckSubject,
-  verdicts: CheckVerdicts = getVerdicts(subject.door, subject.actor),
+  verdicts: CheckEnforcementLevels = getCheckEnforcementLevels(subject.door, subject.actor),
 ): Promise<CheckResults> {
   const problems: ChangeProblem[] = [];
   const warnings: MergeWarning[] = [];

@@ -6,7 +6,7 @@ import { isMapping, stringifyCanonical, type Value } from '@colonnade/value';
 import {
   describeFieldPath,
   type FoundMarker,
-  findStep,
+  findMemberKeyOrIndex,
   formatFieldPath,
   getGeneratedPillarName,
   getMarkerTag,
@@ -21,11 +21,11 @@ import {
   stripGeneratedState,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
-import { findDenial, hasPermissionEverywhere, requirePermissionOn } from '../../auth/rights.ts';
+import { catchForbiddenError, hasPermissionEverywhere, requirePermissionOn } from '../../auth/rights.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import { findReachableNames } from '../../effects/reference-graph.ts';
 import { iterateRows } from '../../estate/estate.ts';
-import type { PillarChange } from '../../estate/pipeline-types.ts';
+import type { PillarRecordChange } from '../../estate/pipeline-types.ts';
 import { createComparisonBudget, pairListItems } from './list-items.ts';
 
 export type SecretPlacementDeps = {
@@ -43,7 +43,7 @@ const HOUR_MS = 3_600_000;
 export async function authorizeSecretPlacement(
   deps: SecretPlacementDeps,
   principal: Principal,
-  { before, after, isRestored = false, deferred }: PillarChange,
+  { before, after, isRestored = false, deferred }: PillarRecordChange,
 ): Promise<void> {
   if (after === undefined || principal.access.estateWide.has('secret:reveal')) return;
   const move = deferred?.step === 'move' ? deferred : undefined;
@@ -125,10 +125,10 @@ function listGeneratedNames(outline: Value): string[] {
 
 /** Returns a function that takes a marker in `after` and finds the value at the same location in `before`. */
 function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
-  return matchOutlines(before && getOutlineValue(before), getOutlineValue(after));
+  return createPreviousFieldLookup(before && getOutlineValue(before), getOutlineValue(after));
 }
 
-export function matchOutlines(earlier: Value | undefined, later: Value) {
+export function createPreviousFieldLookup(earlier: Value | undefined, later: Value) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const budget = createComparisonBudget();
   return ({ path }: FoundMarker): Value | undefined => {
@@ -211,7 +211,7 @@ async function authorizeReferenceTargets(
 function overlaps(path: readonly PathStep[], keys: readonly string[]): boolean {
   return keys.slice(0, path.length).every((key, i) => {
     const step = path[i] as PathStep;
-    return typeof step === 'number' || findStep({ [step]: null }, key) !== undefined;
+    return typeof step === 'number' || findMemberKeyOrIndex({ [step]: null }, key) !== undefined;
   });
 }
 
@@ -230,7 +230,7 @@ function authorizeRecipe(principal: Principal, { path, marker }: FoundMarker): v
 }
 
 async function requireReveal(principal: Principal, pillar: PillarDraft, purpose: string): Promise<void> {
-  if (await findDenial(() => requirePermissionOn(principal, 'secret:reveal', pillar)))
+  if (await catchForbiddenError(() => requirePermissionOn(principal, 'secret:reveal', pillar)))
     throw createRevealForbiddenError(`for this pillar, ${purpose}`);
 }
 

@@ -5,8 +5,8 @@ import { type CollectionRule, MERGE_OPTIONS_PILLAR, rootTarget } from '@colonnad
 import type { Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { serializeRule } from '../../minions/membership/rule.ts';
-import { compareRecord } from '../records.ts';
-import { createSyntaxCheck } from './syntax.ts';
+import { buildRecordChange } from '../records.ts';
+import { createSyntaxCompatibilityCheck } from './syntax.ts';
 
 const setRule = (rule: CollectionRule): Mutation => ({
   kind: 'collection.rule',
@@ -22,11 +22,13 @@ const create = (name: string, value: Value): Mutation => ({
 test('like and a default strategy wait for the last merger of 0.4.0, and its own syntax does not', async () => {
   const abilities = ['review', 'markers'];
   const listServices = async () => [{ name: 'pillar-merger', abilities }];
-  const checkSyntax = createSyntaxCheck({ listServices } as unknown as Bus);
+  const checkSyntax = createSyntaxCompatibilityCheck({ listServices } as unknown as Bus);
   const stored = { id: 'web', name: 'web', parentId: undefined, owner: 'ann', tick: 1 };
   const check = (mutations: Mutation[]) =>
     checkSyntax(
-      mutations.flatMap((mutation) => compareRecord(mutation, 'rule' in mutation ? stored : undefined) ?? []),
+      mutations.flatMap(
+        (mutation) => buildRecordChange(mutation, 'rule' in mutation ? stored : undefined) ?? [],
+      ),
     );
   const negation = setRule({ not: { field: 'minion_id', op: 'exists' } });
   const like = setRule({ not: { any: [{ field: 'os.name', op: 'like', pattern: 'debian' }] } });
@@ -40,7 +42,9 @@ test('like and a default strategy wait for the last merger of 0.4.0, and its own
 
 test('a new stop is refused while a service of release 0.5 is running', async () => {
   const abilities = ['markers', 'matching'];
-  const check = createSyntaxCheck({ listServices: async () => [{ name: 'pillar-api', abilities }] as never });
+  const check = createSyntaxCompatibilityCheck({
+    listServices: async () => [{ name: 'pillar-api', abilities }] as never,
+  });
   const records = [{ kind: 'pillar', after: { name: 'colonnade_stop/app', value: true } }] as never;
   await assert.rejects(check(records), { code: 'conflict' });
   abilities.push('stops');

@@ -3,18 +3,18 @@
 import type { Bus } from '@colonnade/bus';
 import {
   findDefaultStrategy,
-  isStopName,
+  isExportStopPillarName,
   listRuleConditions,
   MERGE_OPTIONS_PILLAR,
   readOutline,
   usesNewerOperators,
 } from '@colonnade/contracts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
-import { requireUpgraded } from '../../estate/upgrade-checks.ts';
+import { requireServicesUpgraded } from '../../estate/upgrade-checks.ts';
 import { parseRule } from '../../minions/membership/rule.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 
-export const syntaxCheck: ChangeCheck = {
+export const syntaxCompatibilityCheck: ChangeCheck = {
   name: 'syntax',
   finds: 'syntax that a running service of an earlier release cannot read',
   // The cause is not in any one record, so this must end an import or a plan instead of rejecting a line.
@@ -22,18 +22,20 @@ export const syntaxCheck: ChangeCheck = {
   run: ({ checkSyntax }, { records }) => checkSyntax(records).then(() => []),
 };
 
-type Ability = Parameters<typeof requireUpgraded>[1];
+type Ability = Parameters<typeof requireServicesUpgraded>[1];
 
 /** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
 const ABILITY_CACHE_MS = 10_000;
 
 /** The returned function throws ColonnadeError `conflict` | `bus_unavailable`. */
-export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): ChangeCheckDeps['checkSyntax'] {
+export function createSyntaxCompatibilityCheck(
+  bus: Pick<Bus, 'listServices'>,
+): ChangeCheckDeps['checkSyntax'] {
   const trustedUntilMs = new Map<Ability, number>();
   const isTrusted = (ability: Ability) => performance.now() < (trustedUntilMs.get(ability) ?? 0);
   async function requireAbility(ability: Ability, usedSyntax: string | undefined): Promise<void> {
     if (usedSyntax === undefined) return;
-    await requireUpgraded(bus, ability, `cannot read ${usedSyntax}`);
+    await requireServicesUpgraded(bus, ability, `cannot read ${usedSyntax}`);
     trustedUntilMs.set(ability, performance.now() + ABILITY_CACHE_MS);
   }
   return async (records) => {
@@ -48,7 +50,8 @@ export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): ChangeCheckDe
 }
 
 function findStopSyntax(record: RecordChange): string | undefined {
-  const isNew = record.kind === 'pillar' && !record.before && isStopName(record.after?.name ?? '');
+  const isNew =
+    record.kind === 'pillar' && !record.before && isExportStopPillarName(record.after?.name ?? '');
   return isNew ? 'the stops of an export' : undefined;
 }
 

@@ -1,8 +1,12 @@
 import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contracts';
 import { looksLikeDefinition } from '@colonnade/policies';
-import { type EntryPoint, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeEntryPoint,
+  filterChangesByKind,
+  type PillarRecordChange,
+} from '../../estate/pipeline-types.ts';
 import { checkPolicyDefinition } from '../../policies/check-definition.ts';
-import { ENTRY_POINTS, isCheckEnforced } from '../entry-points.ts';
+import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 import { checkGrainReferences } from './grains.ts';
 import { checkPillarRecipeLimit } from './recipes.ts';
@@ -12,7 +16,7 @@ export const validityCheck: ChangeCheck = {
   finds: 'an invalid policy, merge option or reference to a grain',
   reads: 'records',
   async run(deps, subject) {
-    for (const pillar of filterByKind(subject.records, 'pillar')) {
+    for (const pillar of filterChangesByKind(subject.records, 'pillar')) {
       try {
         await checkValidity(deps, subject, pillar);
       } catch (cause) {
@@ -32,7 +36,7 @@ export const validityCheck: ChangeCheck = {
 async function checkValidity(
   { schemas }: ChangeCheckDeps,
   { door, actor, principal, findPillar }: CheckSubject,
-  change: PillarChange,
+  change: PillarRecordChange,
 ): Promise<void> {
   const { after } = change;
   if (after === undefined) return;
@@ -49,13 +53,13 @@ async function checkValidity(
  * still be edited, restored and imported.
  */
 function shouldValidateAsPolicy(
-  entryPoint: EntryPoint,
-  { before, after, isRestored }: PillarChange,
+  entryPoint: ChangeEntryPoint,
+  { before, after, isRestored }: PillarRecordChange,
 ): boolean {
   if (after === undefined || hasOutline(after.value)) return false;
   const isNewName = before?.name !== after.name;
   if (!isNewName && before.value === after.value) return false;
-  if (!ENTRY_POINTS[entryPoint].reservesPolicyNames || isRestored)
+  if (!ENTRY_POINT_RULES[entryPoint].reservesPolicyNames || isRestored)
     return looksLikeDefinition(after.name, after.value);
   return isNewName || [before, after].some(({ value }) => looksLikeDefinition(after.name, value));
 }

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { type PillarContext, parseEnv, type Recipe } from '@colonnade/contracts';
-import { buildMinionFacts, fillRecipeFacts } from '@colonnade/merge';
+import { type GeneratedValueRecipe, type PillarContext, parseEnv } from '@colonnade/contracts';
+import { buildMinionNameFacts, fillCertificateRecipeNames } from '@colonnade/merge';
 import {
   isMapping,
   orderedEntries,
@@ -67,7 +67,7 @@ function computeCertificateTimes(current: Value, nowMs: number): Record<string, 
 }
 
 /** Whether two markers ask for different certificates. Other recipe changes take effect at the next rotation. */
-export function isDifferentCertificate(a: ValueObject, b: ValueObject): boolean {
+export function isDifferentCertificateRecipe(a: ValueObject, b: ValueObject): boolean {
   const toCertificateKey = (marker: ValueObject) => {
     const { ca = null, names = null, valid = null } = getRecipe(marker);
     return stringifyCanonical([ca, names, valid]);
@@ -80,12 +80,12 @@ export function isDifferentCertificate(a: ValueObject, b: ValueObject): boolean 
  * @throws ColonnadeError `value_invalid`
  */
 export function resolveRecipeForScope(
-  recipe: Recipe,
+  recipe: GeneratedValueRecipe,
   { pillarenv }: Pick<PillarContext, 'pillarenv'>,
-): Recipe {
+): GeneratedValueRecipe {
   const env = parseEnv(pillarenv);
-  return fillRecipeFacts(
+  return fillCertificateRecipeNames(
     recipe,
-    env.kind === 'minion' ? buildMinionFacts(env.master, env.minionId) : undefined,
+    env.kind === 'minion' ? buildMinionNameFacts(env.master, env.minionId) : undefined,
   );
 }

@@ -7,11 +7,11 @@ import {
   type PillarContext,
   readOutline,
 } from '@colonnade/contracts';
-import type { DeferredMove, EstateStore, PillarRecord } from '@colonnade/estate-store';
+import type { DeferredSecretMove, EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../../auth/authenticate.ts';
 import { requirePermission } from '../../auth/rights.ts';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import { resealPillar } from '../seal.ts';
 import { checkStoredOutlineSize } from './plan.ts';
 
@@ -24,7 +24,7 @@ export type SecretFieldSource = { value: Value; ids: readonly string[] };
  * @throws ColonnadeError from crypto-kms
  */
 export async function combineSecretFields(
-  kms: Pick<Kms, 'changeFields'>,
+  kms: Pick<KmsClient, 'changeFields'>,
   context: PillarContext,
   sources: readonly SecretFieldSource[],
   call: CallContext,
@@ -46,7 +46,7 @@ export async function combineSecretFields(
 export async function readMoveSources(
   store: Pick<EstateStore, 'getPillar'>,
   principal: Principal,
-  { sources }: DeferredMove,
+  { sources }: DeferredSecretMove,
 ): Promise<(PillarRecord & SecretFieldSource)[]> {
   requirePermission(principal.access.estateWide, 'secret:reveal');
   const sourcePillars: (PillarRecord & SecretFieldSource)[] = [];
@@ -67,9 +67,9 @@ export async function readMoveSources(
  * @throws the errors of `readMoveSources` and of crypto-kms
  */
 export async function moveSecrets(
-  { store, kms }: { store: Pick<EstateStore, 'getPillar'>; kms: Pick<Kms, 'changeFields' | 'reseal'> },
+  { store, kms }: { store: Pick<EstateStore, 'getPillar'>; kms: Pick<KmsClient, 'changeFields' | 'reseal'> },
   { principal, call }: { principal: Principal; call: CallContext },
-  move: DeferredMove,
+  move: DeferredSecretMove,
   draft: Value,
 ): Promise<Value> {
   const movedFields: SecretFieldSource[] = [];

@@ -1,6 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { LIMITS, type Recipe } from '@colonnade/contracts';
-import { assertValidOutline, createMarkerError, createOutlineError, readRecipe } from '@colonnade/merge';
+import { type GeneratedValueRecipe, LIMITS } from '@colonnade/contracts';
+import {
+  assertValidOutline,
+  createMarkerError,
+  createOutlineError,
+  parseGenerateRecipe,
+} from '@colonnade/merge';
 import { stringifyOrdered, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
   buildGenerateMarker,
@@ -13,16 +18,16 @@ import {
   listSealedFields,
   mapMarkers,
 } from '@colonnade/value/outline';
-import { isDifferentCertificate, retireGeneratedValue } from './generated-state.ts';
+import { isDifferentCertificateRecipe, retireGeneratedValue } from './generated-state.ts';
 
 /** The work that crypto-kms must do to write an outline. Planning it does not involve crypto-kms. */
-export type OutlinePlan = {
+export type OutlineSecretsPlan = {
   /** The outline with `!sealed` for each secret field and a state in each `!generate`. */
   outline: Value;
   /** New secret fields. */
   set: { id: string; value: Value }[];
   /** The recipes that need a shared value generated, each with its marker in `outline`. */
-  generate: { recipe: Recipe; marker: ValueObject }[];
+  generate: { recipe: GeneratedValueRecipe; marker: ValueObject }[];
   /** The CAs of new and changed per-minion certificates, which are issued later. */
   authorities: string[];
 };
@@ -36,13 +41,13 @@ function newFieldId(): string {
  * @param storedOutline null if the pillar is new or has no outline
  * @throws ColonnadeError `value_invalid`, naming the path
  */
-export function planOutline(sentOutline: Value, storedOutline: Value): OutlinePlan {
+export function planOutlineSecrets(sentOutline: Value, storedOutline: Value): OutlineSecretsPlan {
   assertValidOutline(sentOutline);
   const storedMarkers = new Map(
     listMarkers(storedOutline).map((foundMarker) => [JSON.stringify(foundMarker.path), foundMarker]),
   );
   const storedIds = new Set(listSealedFields(storedOutline).map(({ id }) => id));
-  const plan: Omit<OutlinePlan, 'outline'> = { set: [], generate: [], authorities: [] };
+  const plan: Omit<OutlineSecretsPlan, 'outline'> = { set: [], generate: [], authorities: [] };
   const outline = mapMarkers(sentOutline, (foundMarker) => {
     const { tag, marker, path } = foundMarker;
     const storedMarker = storedMarkers.get(JSON.stringify(path));
@@ -85,10 +90,10 @@ function resolveEmptySecret(foundMarker: FoundMarker, storedMarker: FoundMarker 
 function planRecipe(
   foundMarker: FoundMarker,
   storedMarker: FoundMarker | undefined,
-  plan: Omit<OutlinePlan, 'outline'>,
+  plan: Omit<OutlineSecretsPlan, 'outline'>,
 ): Value {
   const options = getRecipe(foundMarker.marker);
-  const recipe = readRecipe(foundMarker);
+  const recipe = parseGenerateRecipe(foundMarker);
   const previousMarker = storedMarker?.tag === '!generate' ? storedMarker.marker : undefined;
   const isSame =
     previousMarker &&
@@ -96,7 +101,7 @@ function planRecipe(
     getRecipe(previousMarker).per === recipe.per;
   const keptState = isSame ? getGeneratedState(previousMarker) : undefined;
   const marker = buildGenerateMarker(options, keptState ?? toOrderedObject([['id', newFieldId()]]));
-  if (previousMarker && keptState && !isDifferentCertificate(previousMarker, marker)) return marker;
+  if (previousMarker && keptState && !isDifferentCertificateRecipe(previousMarker, marker)) return marker;
   if (recipe.per === 'minion') {
     if (recipe.type === 'certificate') plan.authorities.push(recipe.ca);
     return marker;

@@ -2,7 +2,7 @@ import { type CallContext, copyOutline, type PillarContext, readOutline } from '
 import { assertOutlineAllowed } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../../auth/authenticate.ts';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import { resealPillar } from '../seal.ts';
 
 /**
@@ -10,7 +10,7 @@ import { resealPillar } from '../seal.ts';
  * @throws ColonnadeError `forbidden` | `unprocessable` | errors from crypto-kms
  */
 export async function relocateValue(
-  kms: Pick<Kms, 'reseal' | 'changeFields'>,
+  kms: Pick<KmsClient, 'reseal' | 'changeFields'>,
   principal: Principal,
   pillar: PillarContext & { value: Value; isSecret: boolean },
   to: PillarContext,

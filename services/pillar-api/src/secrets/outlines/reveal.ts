@@ -15,7 +15,7 @@ import {
   parsePath,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import { fetchSecretTypes } from '../secret-types.ts';
 
 /**
@@ -25,7 +25,7 @@ import { fetchSecretTypes } from '../secret-types.ts';
  * @throws ColonnadeError `unprocessable` | `conflict` if it contains no secret field | errors from crypto-kms
  */
 export async function revealField(
-  kms: Pick<Kms, 'openFields'>,
+  kms: Pick<KmsClient, 'openFields'>,
   { principal, call }: { principal: Principal; call: CallContext },
   pillar: PillarContext & { value: Value },
   outline: Outline,
@@ -55,8 +55,8 @@ export async function revealField(
  * Returns a secret field's type. The result is null if the field is not secret, holds bytes or a large integer, or
  * crypto-kms cannot tell.
  */
-export async function findFieldType(
-  kms: Pick<Kms, 'types'>,
+export async function findSecretFieldType(
+  kms: Pick<KmsClient, 'types'>,
   pillar: PillarContext & { value: Value },
   outline: Outline,
   path: string,

@@ -19,14 +19,14 @@ import {
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import { requirePermissionOn } from '../../auth/rights.ts';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import { checkPlainValue } from '../pillar-value.ts';
 import { fillGeneratedValues, resolveRecipeForScope } from './generated-state.ts';
-import { checkStoredOutlineSize, type OutlinePlan, planOutline } from './plan.ts';
+import { checkStoredOutlineSize, type OutlineSecretsPlan, planOutlineSecrets } from './plan.ts';
 
 type StoredValue = { value: Value; isSecret: boolean };
 
-export type OutlineWrite = StoredValue & {
+export type PreparedOutline = StoredValue & {
   /** Whether the history's values must be purged, because a new secret field was plain in the previous version. */
   purgesHistory: boolean;
 };
@@ -38,19 +38,19 @@ export type OutlineWrite = StoredValue & {
  * @throws ColonnadeError `value_invalid` | `unprocessable` | `forbidden` | errors from crypto-kms
  */
 export async function prepareOutline(
-  kms: Pick<Kms, 'changeFields' | 'listAuthorities'>,
+  kms: Pick<KmsClient, 'changeFields' | 'listAuthorities'>,
   { principal, call }: { principal: Principal; call: CallContext },
   context: PillarContext,
   stored: StoredValue | undefined,
   input: { outline: Value; hidden?: boolean | undefined },
-): Promise<OutlineWrite> {
+): Promise<PreparedOutline> {
   assertValidOutline(input.outline);
   // Replacing a whole secret with an outline needs the same permission as `unseal`.
   if (stored !== undefined && isWholeSecret(stored))
     await requirePermissionOn(principal, 'secret:reveal', context);
   const before = stored && readOutline(stored.value);
   const hidden = input.hidden ?? before?.hidden ?? false;
-  const plan = planOutline(input.outline, before?.value ?? null);
+  const plan = planOutlineSecrets(input.outline, before?.value ?? null);
 
   const plain = hidden ? undefined : outlineToValue(plan.outline);
   if (plain !== undefined) {
@@ -58,7 +58,7 @@ export async function prepareOutline(
     return { value: plain, isSecret: false, purgesHistory: false };
   }
   assertOutlineAllowed(context);
-  await requireAuthorities(kms, plan.authorities, call);
+  await assertCertificateAuthoritiesExist(kms, plan.authorities, call);
   const { enc, outline } = await sealFields(kms, context, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
   checkStoredOutlineSize(value);
@@ -70,10 +70,10 @@ export async function prepareOutline(
  * @param stored the current value, if it has an outline
  */
 export async function sealFields(
-  kms: Pick<Kms, 'changeFields'>,
+  kms: Pick<KmsClient, 'changeFields'>,
   context: PillarContext,
   stored: Value | undefined,
-  { outline, set, generate }: OutlinePlan,
+  { outline, set, generate }: OutlineSecretsPlan,
   call: CallContext,
 ): Promise<{ enc: Value; outline: Value }> {
   const storedIds = new Set(readOutline(stored ?? null)?.sealed.map(({ id }) => id));
@@ -94,8 +94,8 @@ export async function sealFields(
  * A recipe with an unknown CA would make the merge fail for all its minions.
  * @throws ColonnadeError `unprocessable`
  */
-export async function requireAuthorities(
-  kms: Pick<Kms, 'listAuthorities'>,
+export async function assertCertificateAuthoritiesExist(
+  kms: Pick<KmsClient, 'listAuthorities'>,
   names: readonly string[],
   call: CallContext,
 ) {
@@ -107,7 +107,7 @@ export async function requireAuthorities(
 }
 
 /** Whether a new secret equals a plain value in the last version. */
-export function wasStoredAsPlain(set: OutlinePlan['set'], stored: StoredValue | undefined): boolean {
+export function wasStoredAsPlain(set: OutlineSecretsPlan['set'], stored: StoredValue | undefined): boolean {
   if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
   return set.some(createPlainValueMatcher(readOutline(stored.value)?.value ?? valueToOutline(stored.value)));
 }

@@ -1,4 +1,9 @@
-import { ColonnadeError, type kmsListKeys, missingRecordOptions, PILLARS_KEY } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type kmsListKeys,
+  missingRecordErrorOptions,
+  PILLARS_KEY_NAME,
+} from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { z } from 'zod';
 
@@ -6,7 +11,7 @@ export type KmsKey = z.output<typeof kmsListKeys.response>['keys'][number];
 
 /** Whether this key encrypts stored values. */
 export function isEncryptionKey({ name }: Pick<KmsKey, 'name'>): boolean {
-  return name === PILLARS_KEY;
+  return name === PILLARS_KEY_NAME;
 }
 
 /** @throws ColonnadeError `not_found` */
@@ -16,7 +21,7 @@ export function requireKmsKey(keys: readonly KmsKey[], name: string): KmsKey {
   throw new ColonnadeError(
     'not_found',
     'there is no such key; "colonnade key list" shows the keys',
-    missingRecordOptions('key'),
+    missingRecordErrorOptions('key'),
   );
 }
 

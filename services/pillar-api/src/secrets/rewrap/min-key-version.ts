@@ -1,6 +1,6 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
+import { type AutoRenewingLease, holdLease } from '@colonnade/service-kit/jobs';
 import { type KmsKey, listBarredKids } from './key-versions.ts';
 
 /** These errors mean that the KMS changed nothing. */
@@ -58,7 +58,7 @@ export async function setMinKeyVersion(
 async function reopenVersions(
   store: Pick<EstateStore, 'closeKids'>,
   before: readonly string[],
-  lease: HeldLease,
+  lease: AutoRenewingLease,
 ): Promise<void> {
   lease.check();
   await store.closeKids(before);

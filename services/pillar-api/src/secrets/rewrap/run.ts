@@ -1,8 +1,8 @@
 import { startCall } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
-import type { JobRound } from '@colonnade/service-kit/jobs';
-import type { Kms } from '../../kms/kms.ts';
+import type { JobRoundContext } from '@colonnade/service-kit/jobs';
+import type { KmsClient } from '../../kms/kms.ts';
 import type { Telemetry } from '../../telemetry.ts';
 import { rewrapRows } from './step.ts';
 
@@ -12,9 +12,9 @@ const KMS_BUDGET_MS = 10_000;
 /** How often progress is saved. */
 const SAVE_INTERVAL_MS = 1000;
 
-export type RewrapPassDeps = JobRound & {
+export type RewrapPassDeps = JobRoundContext & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
-  kms: Pick<Kms, 'rewrap' | 'check'>;
+  kms: Pick<KmsClient, 'rewrap' | 'check'>;
   telemetry: Pick<Telemetry, 'rewrapped' | 'rewrapValueFailed'>;
   /** The maximum number of values to rewrap per second. */
   perSecond: number;

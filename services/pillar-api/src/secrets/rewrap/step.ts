@@ -7,7 +7,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, SealedRow } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { Kms } from '../../kms/kms.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import { assertItemCount, findUndecryptable, toWireContext } from '../../kms/kms-check.ts';
 
 type WrappedDek = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
@@ -25,7 +25,7 @@ export async function rewrapRows(
     store,
     kms,
     call,
-  }: { store: Pick<EstateStore, 'swapSealed'>; kms: Pick<Kms, 'rewrap' | 'check'>; call: CallContext },
+  }: { store: Pick<EstateStore, 'swapSealed'>; kms: Pick<KmsClient, 'rewrap' | 'check'>; call: CallContext },
 ): Promise<{ swapped: number; failed: readonly RewrapFailure[] }> {
   const failed: RewrapFailure[] = [];
   const validRows = rows.flatMap((row) => {
@@ -67,7 +67,7 @@ export async function rewrapRows(
  * @throws ColonnadeError `kms_unavailable`
  */
 async function assertAlreadyUndecryptable(
-  kms: Pick<Kms, 'check'>,
+  kms: Pick<KmsClient, 'check'>,
   rows: readonly SealedRow[],
   call: CallContext,
 ): Promise<void> {

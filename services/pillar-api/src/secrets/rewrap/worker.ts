@@ -1,8 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
 import { type CallContext, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
-import type { JobRound } from '@colonnade/service-kit/jobs';
-import type { Kms } from '../../kms/kms.ts';
+import type { JobRoundContext } from '@colonnade/service-kit/jobs';
+import type { KmsClient } from '../../kms/kms.ts';
 import type { Telemetry } from '../../telemetry.ts';
 import {
   countValuesToRewrap,
@@ -40,7 +40,7 @@ export type RewrapWorker = {
    */
   isDue(): Promise<boolean>;
   /** Runs one round of the job. Call it after `isDue`, while holding the lease. */
-  run(round: JobRound): Promise<void>;
+  run(round: JobRoundContext): Promise<void>;
   /**
    * Reads the current status, uncached.
    * @throws ColonnadeError `not_found`, `kms_unavailable`, `unavailable`
@@ -66,7 +66,7 @@ type Deps = {
     | 'readClosedKids'
     | 'closeKids'
   >;
-  kms: Pick<Kms, 'rewrap' | 'check' | 'listKeys'>;
+  kms: Pick<KmsClient, 'rewrap' | 'check' | 'listKeys'>;
   auditor: Auditor;
   telemetry: Pick<
     Telemetry,
@@ -154,7 +154,7 @@ async function closeBarredKids(
   }
 }
 
-type RunDeps = Deps & RewrapSettings & JobRound;
+type RunDeps = Deps & RewrapSettings & JobRoundContext;
 
 async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
   const { store, signal } = deps;

@@ -2,7 +2,7 @@
 // test/go-x509.soak.test.ts compares the rules in this folder with Go's own.
 import { assertParsable, constructedTag, DerReader, primitiveTag, TAG, Unparsable } from './der.ts';
 import { checkExtensions } from './extensions.ts';
-import { checkName } from './names.ts';
+import { checkDistinguishedName } from './names.ts';
 import { checkPublicKey, readAlgorithm } from './public-key.ts';
 
 const UTC_TIME = 0x17;
@@ -39,11 +39,11 @@ function checkCertificate(input: DerReader): void {
   );
   readAlgorithm(algorithm);
   certificate.readBits();
-  checkName(tbsCertificate, 'issuer');
+  checkDistinguishedName(tbsCertificate, 'issuer');
   const validity = tbsCertificate.read(TAG.sequence, 'validity period');
   checkTime(validity);
   checkTime(validity);
-  checkName(tbsCertificate, 'subject');
+  checkDistinguishedName(tbsCertificate, 'subject');
   checkPublicKey(tbsCertificate.read(TAG.sequence, 'public key'));
   if (version === 1n) return;
   for (const uniqueId of [primitiveTag(1), primitiveTag(2)]) tbsCertificate.readOptional(uniqueId);

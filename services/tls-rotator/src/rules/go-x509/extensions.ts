@@ -1,5 +1,5 @@
 import { assertParsable, constructedTag, DerReader, primitiveTag, TAG } from './der.ts';
-import { checkAlternativeNames, checkConstraint } from './names.ts';
+import { checkAlternativeNames, checkNameConstraint } from './names.ts';
 
 type Rule = { name: string; neverCritical?: true; check(value: DerReader): void };
 
@@ -34,7 +34,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       );
       value.expect(value.isEmpty && fields.isEmpty);
       assertParsable(subtrees.length > 0, 'has empty name constraints');
-      for (const subtree of subtrees) checkConstraint(subtree);
+      for (const subtree of subtrees) checkNameConstraint(subtree);
     },
   },
   '2.5.29.31': {

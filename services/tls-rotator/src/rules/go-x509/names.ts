@@ -37,7 +37,7 @@ const CONSTRAINTS: Rules = {
 };
 
 /** Checks the subject or the issuer. */
-export function checkName(certificate: DerReader, part: string): void {
+export function checkDistinguishedName(certificate: DerReader, part: string): void {
   for (const attributes of certificate.read(TAG.sequence, part).readList(TAG.set)) {
     for (const attribute of attributes.readList(TAG.sequence)) {
       attribute.readOid();
@@ -58,7 +58,7 @@ export function checkAlternativeNames(names: DerReader): void {
   }
 }
 
-export function checkConstraint(subtree: DerReader): void {
+export function checkNameConstraint(subtree: DerReader): void {
   const { tag, body } = subtree.readAny();
   assertParsable(CONSTRAINTS[tag]?.(body) ?? true, 'has a malformed name constraint');
 }
