@@ -8,7 +8,7 @@ import {
 } from './files.ts';
 import { computeNextChainHead, formatRecord, type JournalRecord } from './journal.ts';
 import type { RecordWithOffset } from './position.ts';
-import { checkNextLine } from './verify-part.ts';
+import { checkNextLine } from './verify-segment.ts';
 
 /** An inclusive range of stream sequence numbers, like the one in a gap record. */
 export type SequenceRange = { from: number; to: number };

@@ -4,7 +4,7 @@ import { createAnchorMatcher } from './compare-anchors.ts';
 import { isUnreadableFileError, type LogSegment, listLogSegments } from './files.ts';
 import { CHAIN_START } from './journal.ts';
 import type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
-import { type VerificationWalkState, verifySegment } from './verify-part.ts';
+import { type VerificationWalkState, verifySegment } from './verify-segment.ts';
 
 /** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
 const MAX_ATTEMPTS = 5;

@@ -1,12 +1,12 @@
 export { findStalledStreams } from './ack-tracker.ts';
+export type { BucketEntry, NewEntry } from './bucket-entries.ts';
 export { type Bus, connectBus } from './bus.ts';
 export { createBusFitnessChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
-export type { ProcessPlacement } from './deploy-notes.ts';
-export type { BucketEntry, NewEntry } from './entries.ts';
+export type { ProcessPlacement } from './deploy-metadata.ts';
 export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
 export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';

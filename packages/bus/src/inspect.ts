@@ -22,7 +22,7 @@ import type { z } from 'zod';
 import { findStalledStreams } from './ack-tracker.ts';
 import { type Capability, listCapabilities } from './capabilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
-import { findServerNames, readDeployMetadata } from './deploy-notes.ts';
+import { findServerNames, readDeployMetadata } from './deploy-metadata.ts';
 import { isNotFound } from './not-found.ts';
 import { isColonnadeStream, requireColonnadeStream } from './ownership.ts';
 import { findUnreachableReplicas } from './replicas.ts';

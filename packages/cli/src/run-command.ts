@@ -7,9 +7,9 @@ import { fillInMasters } from './find-master.ts';
 import { printEmergencyWriteNotices, printProposalCreated } from './review.ts';
 import type { Session } from './session.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
-import { getSuccessMessageFormatter } from './terminal/confirmations.ts';
 import { getNextStepSuggester } from './terminal/next-steps.ts';
 import { fetchResourceNames, getArgumentResourceKind } from './terminal/resource-names.ts';
+import { getSuccessMessageFormatter } from './terminal/success-messages.ts';
 
 const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 

@@ -11,7 +11,7 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 import { describeMergeConflicts } from '../app/editor/conflicts.ts';
-import { parseEditorContent, readFileAsEditorContent } from '../app/editor/entry.ts';
+import { parseEditorContent, readFileAsEditorContent } from '../app/editor/content.ts';
 import {
   findRemovalsIgnoredByMerge,
   findReorderedLists,

@@ -5,13 +5,13 @@ import { writeCliAndPrometheusConfigs } from './client-configs.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
 import { getHostRuntime, STARTED_DIGESTS_DIR, uninstallInstance } from './hosts/install.ts';
 import { listSurplusInstances } from './hosts/installed.ts';
-import { adviseOnUnreachableHosts } from './hosts/missing-hosts.ts';
 import {
   createMissingSecrets,
   installProgramsOrPullImages,
   markHostsAndUploadRelease,
 } from './hosts/prepare.ts';
 import { runOnHost } from './hosts/shell.ts';
+import { adviseOnUnreachableHosts } from './hosts/unreachable-hosts.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -21,7 +21,6 @@ import {
   listInstances,
   usesSqlite,
 } from './installation.ts';
-import { verifyNewIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
@@ -36,6 +35,7 @@ import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
 import { syncRedisUsers, syncSentinelClientAcl } from './servers/redis.ts';
 import { replaceLostHostWithSpare } from './servers/spare.ts';
+import { verifyNewIssuers } from './sign-in-issuers.ts';
 import { deleteRetiredAdminToken } from './token-retirement.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */

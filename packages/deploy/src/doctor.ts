@@ -14,7 +14,7 @@ import { checkClock, checkDisk, checkFilePermissions, checkSecretsExposedToSwap 
 import { checkHostToHostConnectivity } from './hosts/connectivity.ts';
 import { checkHooksMatchAcrossHosts, checkMissingStandbyRunner } from './hosts/hooks.ts';
 import { isRunning, readInstanceLogTail } from './hosts/install.ts';
-import { findUnreachableHosts } from './hosts/missing-hosts.ts';
+import { findUnreachableHosts } from './hosts/unreachable-hosts.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -25,7 +25,6 @@ import {
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
-import { checkIssuers } from './issuers.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { isNats } from './parts.ts';
 import { checkUnencryptedBridgeUse } from './plain-masters.ts';
@@ -41,6 +40,7 @@ import {
 } from './servers/nats.ts';
 import { probeInstance } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
+import { checkIssuers } from './sign-in-issuers.ts';
 import { getErrorMessage } from './text.ts';
 import { checkTokenLifetimes, type ListedToken } from './token-lifetimes.ts';
 

@@ -13,7 +13,7 @@ import { buildRedisAclLines, REDIS_SENTINEL_SERVICE_NAME } from './config/redis.
 import type { InstalledCredential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { readInstalledInstances } from './hosts/installed.ts';
-import { adviseOnUnreachableHosts, recordUnreachableHosts } from './hosts/missing-hosts.ts';
+import { adviseOnUnreachableHosts, recordUnreachableHosts } from './hosts/unreachable-hosts.ts';
 import {
   filterReachable,
   type Installation,

@@ -17,10 +17,10 @@ import {
   listSurplusInstances,
   readInstalledInstances,
 } from './hosts/installed.ts';
-import { recordUnreachableHosts } from './hosts/missing-hosts.ts';
 import { warnAboutPlacement } from './hosts/placement-risks.ts';
 import { createMissingSecrets, runPreflightChecks } from './hosts/prepare.ts';
 import { listHostsWithoutRelease, type ReleaseLocation } from './hosts/release.ts';
+import { recordUnreachableHosts } from './hosts/unreachable-hosts.ts';
 import {
   filterReachable,
   getInstanceName,

@@ -18,8 +18,8 @@ import { assertAuditLogHostsNotSwapped } from '../src/hosts/audit-roles.ts';
 import { adviseOnMismatchedHooks } from '../src/hosts/hooks.ts';
 import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
-import { getReachableApiUrl } from '../src/hosts/missing-hosts.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
+import { getReachableApiUrl } from '../src/hosts/unreachable-hosts.ts';
 import {
   getInstanceName,
   type Installation,

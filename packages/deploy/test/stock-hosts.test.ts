@@ -25,10 +25,10 @@ import {
   listInstances,
   openInstallation,
 } from '../src/installation.ts';
-import { listNewIssuers } from '../src/issuers.ts';
 import { requireExternalMongodbUsers } from '../src/servers/external-mongodb.ts';
 import { findReplacedNatsHost } from '../src/servers/spare.ts';
 import { assertShippedProgramsAvailable, listPendingUploads } from '../src/shipped/upload.ts';
+import { listNewIssuers } from '../src/sign-in-issuers.ts';
 
 const skip = skipWithoutPrograms('openssl');
 

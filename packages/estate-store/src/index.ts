@@ -36,7 +36,6 @@ export {
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
 export { TASK_STATES } from './records/records.ts';
-export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/claims.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';
@@ -52,6 +51,7 @@ export {
 } from './rules/protection.ts';
 export { checkTaskTransition, isEndState, isLiveTask } from './rules/task.ts';
 export { listApprovalExemptUsers } from './rules/trust.ts';
+export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
 export { openSqliteSource } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteVersionProblem } from './sqlite/version.ts';

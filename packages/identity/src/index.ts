@@ -17,7 +17,8 @@ export {
   type KmsPublicKeyCache,
   type KmsPublicKeyCacheOptions,
   type VerifyKey,
-} from './key-set.ts';
+} from './kms-public-key-cache.ts';
+export { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './live-task-cache.ts';
 export { createIssuerKeyProvider, fetchOidcDiscovery } from './oidc-discovery.ts';
 export { type GrantedRoles, mapClaimsToRoles, readGroupRoles } from './oidc-roles.ts';
 export { requireUserName, toUserName } from './oidc-user.ts';
@@ -34,7 +35,6 @@ export {
   signInNotConfiguredError,
 } from './sign-in.ts';
 export { isCompactToken, toTokenError } from './signed-token.ts';
-export { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './task-view.ts';
 export {
   API_TOKEN_NAME_PREFIX,
   checkTokenNameAndLifetime,

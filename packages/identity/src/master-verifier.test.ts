@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError, masterTokenSubject, masterTokenVerifyOptions } from '@colonnade/contracts';
 import { assertMutantsRefused } from '@colonnade/test-support/fuzz';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { createKmsPublicKeyCache } from './key-set.ts';
+import { createKmsPublicKeyCache } from './kms-public-key-cache.ts';
 import { createMasterVerifier } from './verify.ts';
 
 const nowS = () => Math.floor(Date.now() / 1000);

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
-import type { VerifyKey } from './key-set.ts';
+import type { VerifyKey } from './kms-public-key-cache.ts';
 
 /** Canonical base64url for at least one byte: no padding, no whitespace and no stray bits after the last byte. */
 const SEGMENT_PATTERN = '(?=[\\w-])(?:[\\w-]{4})*(?:[\\w-][AQgw]|[\\w-]{2}[AEIMQUYcgkosw048])?';

@@ -11,7 +11,7 @@ import {
   zWorkloadClaims,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import type { VerifyKey } from './key-set.ts';
+import type { VerifyKey } from './kms-public-key-cache.ts';
 import { createCachingTokenVerifier, type VerifiedToken } from './signed-token.ts';
 
 /** The workload that a verified token belongs to. Whether that workload is still alive must be checked separately. */

@@ -11,7 +11,7 @@ import {
   ON_BEHALF_OF_ANNOTATION,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { AuditRecordQueue } from './record-queue.ts';
+import type { AuditRecordQueue } from './audit-record-queue.ts';
 
 /**
  * One request to this service. The NATS subject identifies the calling service, and `user` is the user that it acts

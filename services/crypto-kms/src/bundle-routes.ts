@@ -16,7 +16,7 @@ import { ANONYMOUS_USER, toFailureOutcome } from './audit-trail.ts';
 import { checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
 import { deriveBundleKey, sealBundle } from './bundles.ts';
 import { assertScopeAllowedForMinion, buildAad } from './context.ts';
-import { enforceMasterRateLimit, type MergerDecryptDeps } from './open-routes.ts';
+import { enforceMasterRateLimit, type MergerDecryptDeps } from './decrypt-routes.ts';
 
 type Deps = MergerDecryptDeps & { auditor: Auditor };
 type ReleaseRequest = z.output<typeof kmsReleaseBundleKeys.request>;

@@ -21,9 +21,9 @@ import { checkValue, getValueType, type Value, ValueError } from '@colonnade/val
 import { type AuditTrail, contextToPillarRef, runAudited } from './audit-trail.ts';
 import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
 import { buildAad, checkOpenContext, checkSealContext } from './context.ts';
-import { applySecretFieldsChange, pickSecretFields } from './fields.ts';
 import type { RecipeValueGenerator } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
+import { applySecretFieldsChange, pickSecretFields } from './secret-fields.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /**

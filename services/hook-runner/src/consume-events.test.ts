@@ -13,7 +13,7 @@ import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { consumeEvents, recordMinionsTouchedByEvents } from './consume-events.ts';
 import { findHookEventForSubject, planRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
-import type { MinionName } from './store/touches.ts';
+import type { MinionName } from './store/touched-targets.ts';
 import { createTelemetry } from './telemetry.ts';
 
 function buildDelivery([type, data]: SentEvent, i: number): Delivery {

@@ -17,7 +17,7 @@ import {
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';
 import type { Runner } from './runner.ts';
-import type { MinionName, TouchedTarget } from './store/touches.ts';
+import type { MinionName, TouchedTarget } from './store/touched-targets.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** A stream of events, and how to turn them into hook runs. */

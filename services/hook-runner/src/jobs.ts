@@ -9,7 +9,7 @@ import { publishGenerationEnd } from './generation/publish-generation-end.ts';
 import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
 import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
 import { type LeadershipDeps, runLeaderTerm } from './leadership/leadership.ts';
-import { LEASE_POLL_MS } from './leadership/readers.ts';
+import { LEASE_POLL_MS } from './leadership/leaseless-runners.ts';
 import {
   assertEventMatchesSubject,
   findHookEventForSubject,
@@ -22,7 +22,7 @@ import { computeEventRetryDelayMs, retryEvents } from './retry-events.ts';
 import type { Runner } from './runner.ts';
 import type { StandbyWorker } from './standbys/standby-worker.ts';
 import type { RunStore } from './store/run-store.ts';
-import type { TouchedTarget } from './store/touches.ts';
+import type { TouchedTarget } from './store/touched-targets.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const MAX_SPACING_MS = 200;

@@ -26,7 +26,7 @@ import { updateTokenExpiryMetric } from './health/token-expiry.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
-import type { StateReliabilityMonitor } from './minions/states/evidence.ts';
+import type { StateReliabilityMonitor } from './minions/states/reliability.ts';
 import type { RewrapWorker } from './secrets/rewrap/worker.ts';
 import type { StreamCapacityManager } from './service-events/stream-capacity.ts';
 import type { DeliveryDeps } from './subscriptions/deliver.ts';

@@ -4,7 +4,7 @@ import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonn
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
-import { previewProtectedMinionEffects } from '../src/approvals/facts.ts';
+import { previewProtectedMinionEffects } from '../src/approvals/protected-effects.ts';
 import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
 import type { ReferenceCache } from '../src/effects/reference-cache.ts';
 import { createRequestlessActor } from '../src/estate/pipeline-types.ts';

@@ -8,7 +8,7 @@ import {
   REPLACE_CA_DOCS_LINK,
   type Vitals,
 } from '@colonnade/contracts';
-import type { LastBackup } from '../deploy-notes.ts';
+import type { LastBackup } from '../deploy-metadata.ts';
 
 const DAY_MS = 86_400_000;
 

@@ -6,7 +6,7 @@ import {
   pluralize,
   type Vitals,
 } from '@colonnade/contracts';
-import type { ProcessPlacement } from '../deploy-notes.ts';
+import type { ProcessPlacement } from '../deploy-metadata.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 

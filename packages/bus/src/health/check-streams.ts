@@ -21,7 +21,7 @@ import {
   type Vitals,
 } from '@colonnade/contracts';
 import { findStalledStreams } from '../ack-tracker.ts';
-import type { ProcessPlacement } from '../deploy-notes.ts';
+import type { ProcessPlacement } from '../deploy-metadata.ts';
 import type { ConsumerLag, StreamStatus } from '../inspect.ts';
 
 /** Above this fraction, the next message may not fit. */

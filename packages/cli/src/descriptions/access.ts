@@ -1,6 +1,6 @@
 import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
-import { formatSettingAsText, type RecordDescription } from '../terminal/description.ts';
+import { formatSettingAsText, type RecordDescription } from '../terminal/record-description.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 
 export type TokenRoles = Pick<ListResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;

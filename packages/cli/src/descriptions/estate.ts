@@ -1,6 +1,6 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
-import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { type RecordDescription, undefinedIfEmpty } from '../terminal/record-description.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 
 export function describeCollection(collection: OperationResponse<'GET /collections/:id'>): RecordDescription {

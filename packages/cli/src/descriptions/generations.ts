@@ -1,6 +1,6 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
-import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { type RecordDescription, undefinedIfEmpty } from '../terminal/record-description.ts';
 import { formatAge, formatAgeAndTime } from '../terminal/times.ts';
 
 export function describeGeneration(generation: OperationResponse<'GET /generations/:id'>): RecordDescription {

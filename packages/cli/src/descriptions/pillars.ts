@@ -1,7 +1,7 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatQuantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
-import type { RecordDescription } from '../terminal/description.ts';
+import type { RecordDescription } from '../terminal/record-description.ts';
 import { formatPillarValue, type Pillar, SECRECY_COLUMN, TARGET_COLUMN } from '../terminal/results.ts';
 import { formatAgeAndTime, formatDuration } from '../terminal/times.ts';
 

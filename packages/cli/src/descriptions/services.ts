@@ -2,7 +2,11 @@ import type { OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import { readSubscription, type Subscription } from '../resources/subscribers.ts';
 import type { Session } from '../session.ts';
-import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import {
+  awaitOptionalDetails,
+  type RecordDescription,
+  undefinedIfEmpty,
+} from '../terminal/record-description.ts';
 import { formatAge, formatAgeAndTime } from '../terminal/times.ts';
 
 export async function describeService(

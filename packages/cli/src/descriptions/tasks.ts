@@ -1,7 +1,11 @@
 import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import {
+  awaitOptionalDetails,
+  type RecordDescription,
+  undefinedIfEmpty,
+} from '../terminal/record-description.ts';
 import { formatPillarValue } from '../terminal/results.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 

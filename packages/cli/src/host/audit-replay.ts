@@ -18,9 +18,9 @@ import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { fromPlain, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { describeRecord, printRecordDescription } from '../terminal/description.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
+import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
 import { readPolicyFilter } from './audit-files.ts';
 import {
   AUDIT_LOG_FILE_OPTION,

@@ -5,8 +5,8 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { showEvents } from '../resources/event-lists.ts';
 import type { Session } from '../session.ts';
-import { printRecordDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
+import { printRecordDescription } from '../terminal/record-description.ts';
 import { createTable } from '../terminal/table.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 

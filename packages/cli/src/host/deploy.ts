@@ -6,10 +6,10 @@ import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { describeRecord, printRecordDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
+import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
 import { resolveApiSettings, resolveProfileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 

@@ -3,8 +3,8 @@ import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { describeRecord } from '../terminal/description.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
+import { describeRecord } from '../terminal/record-description.ts';
 import { formatValue, type OutputField, showResult } from '../terminal/results.ts';
 
 type Protection = OperationResponse<'GET /protections/:id'>;

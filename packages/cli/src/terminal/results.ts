@@ -4,14 +4,14 @@ import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value
 import { canYieldSecret, formatOutline } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
+import { escapeLine } from './escape.ts';
+import { parseIntegerOption } from './option-values.ts';
 import {
   describeRecord,
   formatSettingAsText,
   printRecordDescription,
   type RecordDescription,
-} from './description.ts';
-import { escapeLine } from './escape.ts';
-import { parseIntegerOption } from './option-values.ts';
+} from './record-description.ts';
 import type { Column } from './table.ts';
 import { printWriteSummary } from './write-summary.ts';
 

@@ -3,8 +3,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { groupLeaves, type Leaf } from '../lib/fields.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { Button } from './controls.tsx';
-import { type LeafFieldSharedProps, OriginScopesLabel, PillarLeafField } from './field.tsx';
 import { Icon } from './icon.tsx';
+import { type LeafFieldSharedProps, OriginScopesLabel, PillarLeafField } from './leaf-field.tsx';
 
 /** A branch with at most this many fields starts out expanded. */
 const MAX_EXPANDED_FIELDS = 12;

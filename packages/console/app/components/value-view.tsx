@@ -4,7 +4,7 @@ import { type FieldOriginScopes, flattenOutline, type Leaf, toLeaves } from '../
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { formatFullValue, toClipboardText, toValueHolder, type ValueHolder } from '../lib/values.ts';
 import { CopyButton } from './copy.tsx';
-import type { LeafFieldSharedProps } from './field.tsx';
+import type { LeafFieldSharedProps } from './leaf-field.tsx';
 import { ValueTree } from './tree.tsx';
 
 const MAX_LINES_SHOWN = 14;

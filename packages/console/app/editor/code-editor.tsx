@@ -6,7 +6,7 @@ import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { createAutocomplete } from './autocomplete.ts';
-import { type EditorContent, toEditorContent } from './entry.ts';
+import { type EditorContent, toEditorContent } from './content.ts';
 import { editorTheme, invisibleCharHighlighting, markLines, outlineHighlighting } from './theme.ts';
 
 type CodeEditorProps = {

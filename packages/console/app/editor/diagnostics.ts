@@ -8,7 +8,7 @@ import {
   listMarkers,
   outlineToValue,
 } from '@colonnade/value/outline';
-import type { EditorContent, EditorDiagnostic, ParsedEditorContent } from './entry.ts';
+import type { EditorContent, EditorDiagnostic, ParsedEditorContent } from './content.ts';
 
 /** Returns the parse error, or warnings about places where the parsed value differs from what was typed. */
 export function getTextDiagnostics(

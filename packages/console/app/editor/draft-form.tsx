@@ -9,8 +9,8 @@ import { Button } from '../components/controls.tsx';
 import { SafeguardList, useSafeguards } from '../components/safeguards.tsx';
 import type { ValueHolder } from '../lib/values.ts';
 import { Checkbox, useAcknowledgedWarning } from './choices.tsx';
+import type { EditorContent } from './content.ts';
 import { type Draft, dropDraft, findDraft, mightContainSecret, putDraft } from './drafts.ts';
-import type { EditorContent } from './entry.ts';
 import { hasSecretTag } from './secret-detection.ts';
 import { closeEditor, type EditorTask, editorRequest, getDraftKey } from './task.ts';
 

@@ -3,7 +3,7 @@ import type { PillarView } from '@colonnade/contracts';
 import { parseValue, stringifyOrdered } from '@colonnade/value/json';
 import { effect, signal } from '@preact/signals';
 import { user } from '../api/client.ts';
-import type { EditorContent } from './entry.ts';
+import type { EditorContent } from './content.ts';
 import type { UnsavedPillarChange } from './save.ts';
 import { hasSuspiciousTag } from './secret-detection.ts';
 import { type EditorTask, getDraftKey, type MasterAndMinionId } from './task.ts';

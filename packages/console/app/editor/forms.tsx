@@ -1,7 +1,8 @@
 // The entry point of the editor code that is loaded on demand.
-import { EditPillarForm } from './change-form.tsx';
-import { CreatePillarForm } from './create-form.tsx';
-import { ReplaceSecretFieldForm } from './field-form.tsx';
+
+import { CreatePillarForm } from './create-pillar-form.tsx';
+import { EditPillarForm } from './edit-pillar-form.tsx';
+import { ReplaceSecretFieldForm } from './secret-field-form.tsx';
 import type { EditorRequest } from './task.ts';
 
 export function Form({ task, minion }: EditorRequest) {

@@ -10,7 +10,7 @@ import {
 import { callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { useAcknowledgedWarning } from './choices.tsx';
-import { parseEditorContent } from './entry.ts';
+import { parseEditorContent } from './content.ts';
 
 /**
  * Prevents a secret's type from changing unnoticed. `notice` describes what would be saved and asks for confirmation if

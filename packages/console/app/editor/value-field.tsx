@@ -13,7 +13,7 @@ import {
   readFileAsEditorContent,
   type Syntax,
   switchSyntax,
-} from './entry.ts';
+} from './content.ts';
 import { readReferenceablePaths } from './scope.ts';
 import type { MasterAndMinionId } from './task.ts';
 

@@ -4,7 +4,7 @@ import { zBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
 import { zHealthPart } from '../health/parts.ts';
 import { zClusterMember } from '../health/vitals.ts';
-import { zIssuerCheckResult } from '../identity/issuer-state.ts';
+import { zIssuerCheckResult } from '../identity/issuer-check-result.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zIngressTlsReport } from '../tls.ts';
 import { pageSchema, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';

@@ -6,8 +6,8 @@ import { zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zEnc } from '../pillars/enc.ts';
+import { decryptForMergerCodec } from './decrypt-codec.ts';
 import { defineGrantedEndpoint, zGrant } from './grant.ts';
-import { decryptForMergerCodec } from './open-wire.ts';
 
 const zPillarenv = z.string().min(1).max(1024);
 /** Only the length of a stored name is checked, so that records that predate our naming rules stay readable. */

@@ -5,7 +5,7 @@ import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zSecretSources } from './accepted.ts';
-import { mergerCompileCodec } from './compile-wire.ts';
+import { mergerCompileCodec } from './compile-codec.ts';
 
 /** The placeholder shown instead of a secret's value. */
 export const SECRET_MASK = '*******';

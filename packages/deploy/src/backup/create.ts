@@ -1,9 +1,9 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { recordUnreachableHosts } from '../hosts/missing-hosts.ts';
 import { pauseParts } from '../hosts/pause.ts';
 import { downloadFromHost } from '../hosts/shell.ts';
+import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
 import { waitUntilReady } from '../roll-out.ts';
 import { getRootKeyId } from '../root-key/keys.ts';

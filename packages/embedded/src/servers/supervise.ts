@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import type { Child, ExitStatus } from './child.ts';
 import type { ReportProgress } from './tools.ts';
-import { waitUntilSuspended } from './wait-until-stopped.ts';
+import { waitUntilSuspended } from './wait-until-suspended.ts';
 
 /** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {

@@ -1,9 +1,9 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/bookkeeping.ts';
-import type { LastClaimTicks } from '../rules/claims.ts';
 import type { ClockState } from '../rules/clock.ts';
 import { assertSchemaSupported, REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
+import type { LastClaimTicks } from '../rules/write-conflict-claims.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';

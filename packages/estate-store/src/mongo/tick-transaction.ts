@@ -2,8 +2,12 @@ import { Long, ObjectId } from 'mongodb';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey } from '../records/bookkeeping.ts';
-import { assertNoRacingWrites, getClaimsToStore, updateLastClaimTicks } from '../rules/claims.ts';
 import { MAX_CHANGED_KEYS } from '../rules/clock.ts';
+import {
+  assertNoRacingWrites,
+  getClaimsToStore,
+  updateLastClaimTicks,
+} from '../rules/write-conflict-claims.ts';
 import { createPillarWriter } from './pillars.ts';
 import { createRowStore } from './rows.ts';
 import { isEvidenceTable } from './table-names.ts';

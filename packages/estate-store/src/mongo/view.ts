@@ -1,7 +1,7 @@
 import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
+import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
-import { createBatchLookups } from '../reads/picks.ts';
 import { isAtLeastAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { staleReadError } from './errors.ts';

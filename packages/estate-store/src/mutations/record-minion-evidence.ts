@@ -9,7 +9,7 @@ import {
   buildInitialMinionState,
 } from '../rules/minion-state.ts';
 import { toMinionKey } from '../rules/page.ts';
-import { type CredentialUsageUpdate, recordCredentialUsage } from './record-credentials.ts';
+import { type CredentialUsageUpdate, recordCredentialUsage } from './record-credential-usage.ts';
 import { type MasterStatusUpdate, recordMasterStatus } from './record-master-status.ts';
 import { recordRefusedMinions } from './record-refused-minions.ts';
 

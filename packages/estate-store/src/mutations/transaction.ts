@@ -2,8 +2,8 @@ import type { Awaitable } from '../records/awaitable.ts';
 import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
 import type { ProtectionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
-import type { WriteBasis } from '../rules/claims.ts';
 import type { ProtectionClearance } from '../rules/protection.ts';
+import type { WriteBasis } from '../rules/write-conflict-claims.ts';
 import type { Packed, Tx } from './tx.ts';
 
 export type WriteHeader = {

@@ -381,7 +381,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
   'reports.kind': 'ALTER TABLE reports ADD COLUMN kind TEXT',
   'reports.expires_at_ms': 'ALTER TABLE reports ADD COLUMN expires_at_ms INTEGER',
   'reports.used_at_ms': 'ALTER TABLE reports ADD COLUMN used_at_ms INTEGER',
-  // See rules/claims.ts. Claims are kept as long as the rows of `changes`.
+  // See rules/write-conflict-claims.ts. Claims are kept as long as the rows of `changes`.
   claims:
     'CREATE TABLE claims (tick INTEGER NOT NULL, claim TEXT NOT NULL, PRIMARY KEY (tick, claim)) STRICT, WITHOUT ROWID',
   'meta.claimed_tick': 'ALTER TABLE meta ADD COLUMN claimed_tick INTEGER',

@@ -2,13 +2,13 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey, Clock } from '../records/bookkeeping.ts';
+import type { ClockState } from '../rules/clock.ts';
 import {
   assertNoRacingWrites,
   getClaimsToStore,
   type LastClaimTicks,
   updateLastClaimTicks,
-} from '../rules/claims.ts';
-import type { ClockState } from '../rules/clock.ts';
+} from '../rules/write-conflict-claims.ts';
 import type { Db } from './connection.ts';
 import { readClosedKids } from './key-use.ts';
 import { createPillarWriter } from './pillars.ts';

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EstateView, EstateViewRowByTable } from '../port-bulk.ts';
+import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
-import { createBatchLookups } from '../reads/picks.ts';
 import { toStoreError, withStoreErrors } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
 import { createRowStore, readPages } from './rows.ts';

@@ -7,7 +7,7 @@ import {
   type LastSeenDate,
   parseLastSeenDate,
   resumeLastSeenDate,
-} from './date-mark.ts';
+} from './last-seen-date.ts';
 import type { LastSeenDateStore } from './store.ts';
 
 /** Keeps a wrong date from deleting anything. */

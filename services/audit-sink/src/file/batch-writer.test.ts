@@ -9,7 +9,7 @@ import type { AuditEvent } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from '../telemetry.ts';
 import { createBatchWriter } from './batch-writer.ts';
-import { createLogOperationQueue } from './persister.ts';
+import { createLogOperationQueue } from './log-operation-queue.ts';
 import { recoverLog } from './recover.ts';
 import { createLogWriter } from './writer.ts';
 

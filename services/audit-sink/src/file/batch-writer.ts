@@ -4,8 +4,8 @@ import { auditFileConsumer, type ConsumerDefinition } from '@colonnade/contracts
 import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
+import type { LogOperationQueue } from './log-operation-queue.ts';
 import { buildGapEntry } from './open-log.ts';
-import type { LogOperationQueue } from './persister.ts';
 import {
   type BatchPlan,
   createDuplicateDetector,

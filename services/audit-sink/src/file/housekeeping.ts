@@ -6,8 +6,8 @@ import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
+import type { LogOperationQueue } from './log-operation-queue.ts';
 import { buildRemovalEntry } from './open-log.ts';
-import type { LogOperationQueue } from './persister.ts';
 import {
   cacheLatestTimesPerFile,
   pruneRotated,

@@ -2,7 +2,7 @@ import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '@colonnade/contracts';
 import { runAuditedChange } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
-import type { AuthorityManager } from './authorities.ts';
+import type { AuthorityManager } from './authority-manager.ts';
 
 /** Changing a CA requires an admin's grant, so that a compromised pillar-api can't add to the CA's allowed names. */
 export function authorityRoutes(authorities: AuthorityManager, guard: GrantGuard): BusRoute[] {

@@ -6,7 +6,7 @@ import {
   parseDurationMs,
   resolveCertificateNames,
 } from '@colonnade/contracts';
-import type { AuthorityManager, CaSigner } from '../authorities/authorities.ts';
+import type { AuthorityManager, CaSigner } from '../authorities/authority-manager.ts';
 import type { KeyGenerationThread } from './thread.ts';
 
 /** A password, or the parts that RECIPE_OUTPUT_FIELDS lists. */

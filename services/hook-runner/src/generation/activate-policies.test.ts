@@ -10,8 +10,8 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
+import { createCompareAndWriteStep } from './compare-and-write-step.ts';
 import type { GenerationHookRunner } from './generation-hooks.ts';
-import { createCompareAndWriteStep } from './minion-step.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
 import {
   COLLECTIONS_FILE,

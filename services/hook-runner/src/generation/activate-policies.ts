@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import type { AffectedMinionInfo, CompatibilityRelease } from '@colonnade/contracts';
 import { forEachConcurrently } from '../for-each.ts';
+import type { AcceptedPolicy } from '../store/failover-policy-store.ts';
 import type { GenerationStore, SwappedPolicy } from '../store/generation-store.ts';
-import type { AcceptedPolicy } from '../store/shared-policies.ts';
-import type { MinionName } from '../store/touches.ts';
+import type { MinionName } from '../store/touched-targets.ts';
 import type { GenerationHookRunner } from './generation-hooks.ts';
 import { packPolicy } from './packed-policy.ts';
 import {

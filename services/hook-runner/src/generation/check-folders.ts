@@ -1,7 +1,7 @@
 import type { HookRunnerConfig } from '../config.ts';
 import { forEachConcurrently } from '../for-each.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
-import { formatMinionName, parseMinionName } from '../store/touches.ts';
+import { formatMinionName, parseMinionName } from '../store/touched-targets.ts';
 import type { Telemetry } from '../telemetry.ts';
 import {
   getPolicyFolders,

@@ -12,7 +12,7 @@ import {
 } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { forEachConcurrently } from '../for-each.ts';
-import { formatMinionName } from '../store/touches.ts';
+import { formatMinionName } from '../store/touched-targets.ts';
 import type { CompiledPillar } from './policy-text.ts';
 
 type Requester = Pick<Bus, 'request'>;

@@ -9,9 +9,10 @@ import type {
   MinionRetry,
   RefreshStatus,
 } from '../store/generation-store.ts';
-import { formatMinionName, type MinionName, type PendingChanges } from '../store/touches.ts';
+import { formatMinionName, type MinionName, type PendingChanges } from '../store/touched-targets.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { MinionFailure } from './activate-policies.ts';
+import { createCompareAndWriteStep } from './compare-and-write-step.ts';
 import { compileMinions, fetchEstateTotals, findTouchedMinions } from './compile.ts';
 import { createGenerationHookRunner, type GenerationHookRunner } from './generation-hooks.ts';
 import {
@@ -21,7 +22,6 @@ import {
   writeNodeIdsScript,
   writeUpdatedMinions,
 } from './info-files.ts';
-import { createCompareAndWriteStep } from './minion-step.ts';
 import type { RunningGeneration } from './progress.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';
 import { type GenerationOutcomeReport, reportMinionOutcomes } from './report-minions.ts';

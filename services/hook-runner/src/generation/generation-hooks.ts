@@ -3,7 +3,7 @@ import type { HookEventName } from '../run/hook-events.ts';
 import { isRefreshHook } from '../run/list-hooks.ts';
 import { describeRunFailure, type RunResult } from '../run/run-hooks.ts';
 import type { Runner } from '../runner.ts';
-import { formatMinionName } from '../store/touches.ts';
+import { formatMinionName } from '../store/touched-targets.ts';
 
 /** The reason that hooks vetoed the action, or undefined if they did not. */
 type VetoReason = string | undefined;

@@ -1,7 +1,7 @@
 import type { zGenerationProgress } from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { GenerationStore } from '../store/generation-store.ts';
-import type { PendingChanges } from '../store/touches.ts';
+import type { PendingChanges } from '../store/touched-targets.ts';
 import type { Stopwatch } from './step-times.ts';
 
 /** The state of a running generation. The minion counts are updated as it runs. */

@@ -1,6 +1,6 @@
 import type { HookRunnerConfig } from '../config.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
-import { formatMinionName, type MinionName, type PendingChanges } from '../store/touches.ts';
+import { formatMinionName, type MinionName, type PendingChanges } from '../store/touched-targets.ts';
 import type { MinionFailure } from './activate-policies.ts';
 import { catchFolderProblem, getPolicyFolders, listMinionFolders, removeFolders } from './policy-folders.ts';
 

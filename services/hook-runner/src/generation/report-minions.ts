@@ -6,7 +6,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { forEachConcurrently } from '../for-each.ts';
-import { formatMinionName, type MinionName } from '../store/touches.ts';
+import { formatMinionName, type MinionName } from '../store/touched-targets.ts';
 import { getPolicyFolders, readOrigin } from './policy-folders.ts';
 
 /** A minion whose pillar compiled. `isServed` is true if its master has `serve: generation`. */

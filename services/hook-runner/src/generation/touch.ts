@@ -8,7 +8,7 @@ import {
   zPillarEventLocation,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import type { MinionName } from '../store/touches.ts';
+import type { MinionName } from '../store/touched-targets.ts';
 
 const IMPORTED = cloudEventType('estate.imported');
 const DELETED = cloudEventType('minion.deleted');

@@ -8,9 +8,9 @@ import {
 } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { type NextRound, startJobs } from '@colonnade/service-kit/jobs';
+import type { HistoryCopyLink } from '../store/failover-policy-store.ts';
 import { type HistoryRow, TOMBSTONE_PAYLOAD } from '../store/history-rows.ts';
 import type { RunStore } from '../store/run-store.ts';
-import type { HistoryCopyLink } from '../store/shared-policies.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { createHistoryCapacityManager } from './history-capacity.ts';
 import { type HeldLeaderLease, leaseLostError } from './lease.ts';

@@ -22,7 +22,7 @@ import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { HistoryCopier } from './history-copy.ts';
 import { type HeldLeaderLease, LEASE_LOST_GRACE_MS } from './lease.ts';
-import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './readers.ts';
+import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './leaseless-runners.ts';
 import { waitForLease } from './standby.ts';
 import { sharePoliciesWithStandbys, takeOver } from './take-over.ts';
 

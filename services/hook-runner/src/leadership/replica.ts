@@ -8,7 +8,7 @@ import { unpackPolicy } from '../generation/packed-policy.ts';
 import { getPolicyFolders, removeFolders } from '../generation/policy-folders.ts';
 import { getRefreshFolder } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
-import { parseMinionName } from '../store/touches.ts';
+import { parseMinionName } from '../store/touched-targets.ts';
 import { readHistoryRows, TOMBSTONE_TTL_S } from './history-copy.ts';
 
 /** A replica that falls this far behind may have missed a tombstone. */

@@ -7,7 +7,7 @@ import type { HookRunnerConfig } from '../config.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { claimLease, type HeldLeaderLease, type ObservedLease, readLease, TAKEOVER_MS } from './lease.ts';
-import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './readers.ts';
+import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './leaseless-runners.ts';
 import { createHistoryReplica, type HistoryReplica } from './replica.ts';
 
 /** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */

@@ -7,7 +7,7 @@ import { packPolicy } from '../generation/packed-policy.ts';
 import { getPolicyFolders, listMinionFolders, repairInterruptedSwap } from '../generation/policy-folders.ts';
 import { queueRefresh } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
-import { formatMinionName } from '../store/touches.ts';
+import { formatMinionName } from '../store/touched-targets.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type HistoryCopier, staleReadError, startHistoryCopier, trackChanges } from './history-copy.ts';
 import type { LeaseClaim } from './standby.ts';

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS, type TraceContext } from '@colonnade/contracts';
 import type { Database, FencedWrite } from './database.ts';
-import { IS_DUE_SQL } from './touches.ts';
+import { IS_DUE_SQL } from './touched-targets.ts';
 
 export type FailedEvent = {
   run: string;

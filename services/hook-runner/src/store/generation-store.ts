@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { AffectedMinionInfo } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Database, FencedWrite } from './database.ts';
-import type { FailoverPolicyStore } from './shared-policies.ts';
+import type { FailoverPolicyStore } from './failover-policy-store.ts';
 import {
   createTouchedTargetStore,
   dedupeTouchedTargets,
@@ -12,7 +12,7 @@ import {
   parseMinionName,
   type TouchedTarget,
   toMinionTarget,
-} from './touches.ts';
+} from './touched-targets.ts';
 
 export type GenerationRecord = {
   /** The start time in ISO 8601, unique for each generation. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Database, FencedWrite } from './database.ts';
 import { COPIED_TABLES, CREATE_UNCOPIED_TABLE_SQL } from './history-rows.ts';
-import { createTouchedTargetStore } from './touches.ts';
+import { createTouchedTargetStore } from './touched-targets.ts';
 
 const LOCAL_TABLES = ['touches', 'policies', 'swapped', 'lost', 'inherited'];
 

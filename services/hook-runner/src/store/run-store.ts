@@ -10,10 +10,10 @@ import {
 } from '../run/run-hooks.ts';
 import { type Database, type FencedWrite, openDatabase } from './database.ts';
 import { createEventRetryQueue, type EventRetryQueue } from './event-retries.ts';
+import { createFailoverPolicyStore, type HistoryCopyLink } from './failover-policy-store.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
 import { createHistoryReplicationStore, type HistoryReplicationStore } from './history-rows.ts';
 import { createReplicaLineageStore, type ReplicaLineageStore } from './lineage.ts';
-import { createFailoverPolicyStore, type HistoryCopyLink } from './shared-policies.ts';
 
 export type RunIdentity = { id: string; event: string; subject: string; eventId?: string | undefined };
 

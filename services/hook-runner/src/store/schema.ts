@@ -83,7 +83,7 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE runs ADD COLUMN event_id TEXT;
   ALTER TABLE retries ADD COLUMN is_asked INTEGER NOT NULL DEFAULT 0;
   `,
-  // For standbys; see shared-policies.ts and lineage.ts. IDs are never reused, because each is part of a subject in the
+  // For standbys; see failover-policy-store.ts and lineage.ts. IDs are never reused, because each is part of a subject in the
   // copy.
   `
   CREATE TABLE accepted (id INTEGER PRIMARY KEY AUTOINCREMENT, minion TEXT NOT NULL UNIQUE, packed BLOB NOT NULL) STRICT;

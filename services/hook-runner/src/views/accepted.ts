@@ -15,7 +15,7 @@ import {
   readPolicy,
 } from '../generation/policy-folders.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
-import { formatMinionName } from '../store/touches.ts';
+import { formatMinionName } from '../store/touched-targets.ts';
 import { comparePillars } from './diff-policies.ts';
 import { readBetweenSwaps, unreadablePoliciesError } from './read-between-swaps.ts';
 

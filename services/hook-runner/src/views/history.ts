@@ -10,7 +10,7 @@ import type { z } from 'zod';
 import { buildGenerationRunId } from '../generation/generation-hooks.ts';
 import type { GenerationStore, GenerationSummary } from '../store/generation-store.ts';
 import type { RunRecord, RunStore } from '../store/run-store.ts';
-import { parseMinionName } from '../store/touches.ts';
+import { parseMinionName } from '../store/touched-targets.ts';
 import { parseHookEventName } from './list-folders.ts';
 
 /** Enough for a hook's name, exit status and output. */

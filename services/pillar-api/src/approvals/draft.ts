@@ -15,7 +15,7 @@ import type { ProposableWrite } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
-import { findProposedSecretFields } from '../git/offered-secrets.ts';
+import { findProposedSecretFields } from '../git/proposed-secrets.ts';
 import { closeProposal } from './cleanup.ts';
 import { describeChangesFromBase } from './outdated.ts';
 import { getPersonName, type Person } from './people.ts';

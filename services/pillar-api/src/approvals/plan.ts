@@ -19,10 +19,10 @@ import { findScopesUsingAuthority } from '../generated-values/rotate-authority.t
 import { computePlanDigest } from '../git/report.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { omitUnacknowledgedAdditions } from './emergencies.ts';
-import { type ProtectedMinionEffects, previewProtectedMinionEffects } from './facts.ts';
 import { type CompatiblyChangedPillar, compareWithCurrent, withAutoRegisteredMinions } from './outdated.ts';
 import { getPersonName, isApprover, isSamePerson, type Person } from './people.ts';
 import { findGitOnlyRefusal, listAuthors, type Proposal } from './proposal.ts';
+import { type ProtectedMinionEffects, previewProtectedMinionEffects } from './protected-effects.ts';
 import { toStoredValue } from './replay.ts';
 
 /** A protection that holds a proposal, and the people whose approvals count toward it. */

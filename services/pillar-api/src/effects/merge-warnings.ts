@@ -13,9 +13,9 @@ import { isMapping, orderedEntries, type Value } from '@colonnade/value';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, findField, getMarkerTag, isMarker, listMarkers } from '@colonnade/value/outline';
 import type { EstateDiff } from './estate-diff.ts';
-import { createShadowedKeyFinder } from './hidden-keys.ts';
 import { findLayers, type ScopePillars } from './merging.ts';
 import { describePillarScope, getPillarAsOutline } from './pillar-content.ts';
+import { createShadowedKeyFinder } from './shadowed-keys.ts';
 
 /** A written pillar that may deserve a warning. */
 type WarningCandidate = {

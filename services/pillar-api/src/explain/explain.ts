@@ -13,7 +13,7 @@ import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
-import { readPastMemberships } from './past-placement.ts';
+import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
 

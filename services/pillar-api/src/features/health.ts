@@ -2,7 +2,7 @@ import { findStuckProtections } from '../approvals/approvers.ts';
 import { createUnacknowledgedEmergencyCheck } from '../approvals/emergencies.ts';
 import { createHealthExaminer } from '../health/examine.ts';
 import { healthJobs } from '../jobs.ts';
-import { createStateReliabilityMonitor } from '../minions/states/evidence.ts';
+import { createStateReliabilityMonitor } from '../minions/states/reliability.ts';
 import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';

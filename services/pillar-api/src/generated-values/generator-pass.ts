@@ -2,7 +2,7 @@ import type { Auditor } from '@colonnade/audit';
 import { type CertificateAuthority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
 import type { JobRoundContext } from '@colonnade/service-kit/jobs';
 import type { KmsClient } from '../kms/kms.ts';
-import type { FutureDatedValueSchedule } from './future-values.ts';
+import type { FutureDatedValueSchedule } from './future-dated-values.ts';
 import {
   type FailuresBySlot,
   type GenerateDeps,

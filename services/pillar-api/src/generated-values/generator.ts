@@ -7,7 +7,7 @@ import { getRecipe, listMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { formatMinionKey, includeDescendants, type MinionKey } from '../minions/reach.ts';
 import { findAllSlots, findMinionSlots } from './find-slots.ts';
-import { createFutureDatedValueSchedule, TOLERATED_CLOCK_SKEW_MS } from './future-values.ts';
+import { createFutureDatedValueSchedule, TOLERATED_CLOCK_SKEW_MS } from './future-dated-values.ts';
 import { type GeneratorPassDeps, type GeneratorPassResult, runGeneratorPass } from './generator-pass.ts';
 import { computeNextRotationMs } from './slots.ts';
 

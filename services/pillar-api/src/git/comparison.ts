@@ -19,9 +19,9 @@ import type { PlannedRecord, PlanningContext } from '../bulk/planned-record.ts';
 import type { SecretFieldSource } from '../secrets/outlines/move.ts';
 import type { DriftBaseline, DriftSubject } from './drift.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';
-import type { ProposedSecretLookup } from './offered-secrets.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import type { PastSecretSearch } from './past-secrets.ts';
+import type { ProposedSecretLookup } from './proposed-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
 import type { SecretSupplierLookup } from './suppliers.ts';
 

@@ -40,17 +40,17 @@ import {
 import { checkDeletionLimit, checkSecretLoss, checkUnpulledSecrets } from './data-loss.ts';
 import { findDrift, getDriftBaseline } from './drift.ts';
 import type { FileRecordByKind } from './file-form.ts';
-import { addUnrevertedSecretNotes } from './kept-replacements.ts';
 import { describeCollectionRename, indexFiles, resolveMoves } from './moves.ts';
-import { type AuthorPermissionCheck, createProposedSecretLookup } from './offered-secrets.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
 import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
 import { createPastSecretSearch } from './past-secrets.ts';
+import { type AuthorPermissionCheck, createProposedSecretLookup } from './proposed-secrets.ts';
 import type { RecordWithLine } from './read-files.ts';
 import { buildPlanReport } from './report.ts';
 import { findRequiredPermissions, predictApprovals } from './required-permissions.ts';
 import { createMoveSuggester } from './suggest-move.ts';
 import { createSecretSupplierLookup } from './suppliers.ts';
+import { addUnrevertedSecretNotes } from './unreverted-secrets.ts';
 
 export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> & {
   estate: Estate;

@@ -14,6 +14,7 @@ import { checkRootKey } from './check-root-key.ts';
 import { checkTlsRotations } from './check-rotation.ts';
 import { checkExtraSaltBoxListeners, checkSaltBoxRedisFailures } from './check-salt-box.ts';
 import { dateJumpCheck } from './date-jumps.ts';
+import { emptySaltKeyListCheck } from './empty-salt-key-list.ts';
 import { checkUnresponsiveStream, type HealthEvidence, type HealthSources } from './evidence.ts';
 import { expiredTokenUseCheck } from './expired-tokens.ts';
 import {
@@ -22,6 +23,7 @@ import {
   checkLastGeneration,
   checkSkippedHooks,
 } from './hook-problems.ts';
+import { ignoredPillarRefreshesCheck } from './ignored-refreshes.ts';
 import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';
 import { limitUsageCheck } from './limits.ts';
 import { checkLockedOutMasters } from './locked-out-masters.ts';
@@ -38,9 +40,7 @@ import { rekeyedMinionsCheck } from './rekeyed-minions.ts';
 import { checkSilentMasters } from './silent-masters.ts';
 import { subscriberBacklogCheck } from './subscriber-backlog.ts';
 import { checkMasterTokenExpiry, checkTokenExpiry } from './token-expiry.ts';
-import { emptySaltKeyListCheck } from './unlisted-keys.ts';
 import { incompletelyExportedMinionsCheck } from './unplaced-minions.ts';
-import { ignoredPillarRefreshesCheck } from './unread-refreshes.ts';
 
 const trackReferences = ({ store, references }: HealthSources) =>
   createBrokenReferenceCheck(store, references);

@@ -16,7 +16,7 @@ import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
 import { createPerMasterMinionCounter } from '../minions/counts.ts';
-import type { StateReliabilityMonitor } from '../minions/states/evidence.ts';
+import type { StateReliabilityMonitor } from '../minions/states/reliability.ts';
 import { createMasterSilenceTracker } from '../minions/states/silence.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';

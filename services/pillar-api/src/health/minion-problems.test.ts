@@ -6,8 +6,8 @@ import type { MasterRedisAuthRefusal, MinionFailureKind } from '@colonnade/contr
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { createPerMasterMinionCounter } from '../minions/counts.ts';
-import type { UnknownStatesReason } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
+import type { UnknownStatesReason } from '../minions/states/reliability.ts';
 import { ALL_CHECKS } from './all-checks.ts';
 import type { HealthEvidence } from './evidence.ts';
 import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';

@@ -12,8 +12,8 @@ import {
 import type { EstateStore, MinionStateFilter, MinionStateRow } from '@colonnade/estate-store';
 import { toIsoTime } from '../estate/view-fields.ts';
 import type { MinionCountsByMaster } from '../minions/counts.ts';
-import type { UnknownStatesReason } from '../minions/states/evidence.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
+import type { UnknownStatesReason } from '../minions/states/reliability.ts';
 import { findMasterSilentSinceMs } from '../minions/states/silence.ts';
 import { toDisplayState } from '../minions/states/view.ts';
 

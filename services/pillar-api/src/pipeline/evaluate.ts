@@ -13,8 +13,8 @@ import {
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
 import { canForceBreakingChange, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
-import { computeWriteBasis, mergeWriteBases } from './claims.ts';
 import { compareMinions, type MinionComparisonDeps } from './compare.ts';
+import { computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
 import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
 import { addGrainChangeEffects } from './grains.ts';

@@ -16,8 +16,8 @@ import { indexCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
 import type { ChangeEvaluation } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { computeGrainsBasis } from './claims.ts';
 import type { MinionComparisonDeps } from './compare.ts';
+import { computeGrainsBasis } from './conflict-claims.ts';
 
 type Store = MinionComparisonDeps['store'] &
   Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;

@@ -1,5 +1,5 @@
 import type { WriteBasis } from '@colonnade/estate-store';
-import { invalidatesBasis } from './claims.ts';
+import { invalidatesBasis } from './conflict-claims.ts';
 
 /**
  * Lets a change that lost a race retry undisturbed, since a stream of fast writes would otherwise starve a slow one.

@@ -5,8 +5,8 @@ import type { WriteBasis } from '@colonnade/estate-store';
 import { valuesEqual } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
-import { computeInventoryBasis, computeRuleBasis } from './claims.ts';
 import type { ClockCache } from './clock.ts';
+import { computeInventoryBasis, computeRuleBasis } from './conflict-claims.ts';
 import { ENTRY_POINT_RULES } from './entry-points.ts';
 
 /** Call this before reading the rules and inventories. A proposal needs the result only if it does change a rule. */

@@ -13,7 +13,7 @@ import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
 import type { HealthExaminer } from '../health/examine.ts';
 import type { IdempotentRequestRunner } from '../http/idempotency.ts';
 import type { KmsClient } from '../kms/kms.ts';
-import type { StateReliabilityMonitor } from '../minions/states/evidence.ts';
+import type { StateReliabilityMonitor } from '../minions/states/reliability.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { RewrapWorker } from '../secrets/rewrap/worker.ts';
 import type { EventLoopPacer } from '../service-events/pace.ts';

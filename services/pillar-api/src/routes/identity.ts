@@ -17,8 +17,8 @@ import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata } from '../identity/credentials.ts';
 import { readWorkloadPillars } from '../identity/workload-pillars.ts';
-import { listTaskTokenDeliveries, requireTaskTokenDelivery } from '../tasks/deliveries.ts';
 import { toIdentityTokenView } from '../tasks/task-identities.ts';
+import { listTaskTokenDeliveries, requireTaskTokenDelivery } from '../tasks/token-deliveries.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** Routes that workloads call with their own identity. */

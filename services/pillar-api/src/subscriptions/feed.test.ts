@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE, serviceEventSubject } from '@colonnade/contracts';
 import { type InboxFeedDeps, openInboxFeed } from './feed.ts';
-import type { PageBus } from './pages.ts';
 import { createStreamScanner } from './scan.ts';
+import type { PageBus } from './stream-pages.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 
 /** Opens a feed for `shop:wanted` on an empty stream. The test runs the rounds of the scan and the feed itself. */

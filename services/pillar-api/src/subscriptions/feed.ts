@@ -4,9 +4,8 @@ import type { JobRoundContext, NextRound } from '@colonnade/service-kit/jobs';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { openBookmark } from './bookmark.ts';
-import { type CollectionAncestryDeps, readCollectionAncestryLookup } from './branches.ts';
+import { type CollectionAncestryDeps, readCollectionAncestryLookup } from './collection-ancestry.ts';
 import { type InboxUsage, trackInboxCapacity } from './inbox-capacity.ts';
-import { type PageBus, readStreamPage } from './pages.ts';
 import {
   addPageToBacklog,
   CLUSTER_SKEW_MS,
@@ -21,6 +20,7 @@ import {
   type StreamScanner,
 } from './scan.ts';
 import { createSubjectMatcher, selectEvents } from './select.ts';
+import { type PageBus, readStreamPage } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
 import { getDeliveryGroup } from './groups.ts';
-import { createPageCache, type PageBus } from './pages.ts';
 import { createRosterReader, type RosterStore } from './roster.ts';
 import { createStreamScanner } from './scan.ts';
+import { createPageCache, type PageBus } from './stream-pages.ts';
 
 /** A service event stream with these sequence numbers, which notes each read in `log`. */
 function createFakeBus(seqs: number[], log: string[]): PageBus {

@@ -2,7 +2,7 @@ import type { StoredMessage, StreamBoundsAndSize } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import { estimateEventBytes } from '../service-events/usage.ts';
-import { createPageCache, type PageBus, type PageCache } from './pages.ts';
+import { createPageCache, type PageBus, type PageCache } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream } from './subscriber.ts';
 
 /** A stream as far as it has been scanned, so `bounds.lastSeq` may be behind the server's. No feed reads beyond it. */

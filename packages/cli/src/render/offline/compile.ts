@@ -11,10 +11,10 @@ import type { Value, ValueObject } from '@colonnade/value';
 import { formatReference } from '@colonnade/value/outline';
 import { prepareMinionMerge } from '../merge-minion.ts';
 import type { FileEstate, FilePillar } from './estate.ts';
-import type { MinionToRender } from './fleet.ts';
 import { buildInventory } from './grains.ts';
+import type { MinionToRender } from './render-targets.ts';
 import { type SimulatedStoredPillar, simulateStoredPillar } from './stored-pillar.ts';
-import type { TestSecretLookup } from './test-values.ts';
+import type { TestSecretLookup } from './test-secrets.ts';
 import { fakeWholeSecret } from './whole-secret.ts';
 
 export type PillarCompiler = {

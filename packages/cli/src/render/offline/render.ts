@@ -15,9 +15,9 @@ import type { RenderedMinion } from '../sls.ts';
 import { writePillarTree } from '../tree.ts';
 import { createPillarCompiler, type PillarCompiler } from './compile.ts';
 import { readFileEstate } from './estate.ts';
-import { chooseRenderTargets, type RenderTargetOptions, type RenderTargets } from './fleet.ts';
 import { readGrains } from './grains.ts';
-import { readTestSecrets } from './test-values.ts';
+import { chooseRenderTargets, type RenderTargetOptions, type RenderTargets } from './render-targets.ts';
+import { readTestSecrets } from './test-secrets.ts';
 
 type Options = RenderTargetOptions & {
   out: string;

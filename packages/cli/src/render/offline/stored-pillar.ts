@@ -22,7 +22,7 @@ import {
 } from '@colonnade/value/outline';
 import { type FilePillar, toPillarenv } from './estate.ts';
 import { fakeCertificate, fakePassword, fakeSshKey } from './stand-ins.ts';
-import type { TestSecretLookup } from './test-values.ts';
+import type { TestSecretLookup } from './test-secrets.ts';
 
 /** A pillar as the merger would read it from the store, along with what crypto-kms would decrypt. */
 export type SimulatedStoredPillar = PillarRecord & {

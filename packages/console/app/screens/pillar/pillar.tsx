@@ -17,7 +17,7 @@ import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { Actions } from './actions.tsx';
-import { ReachedMinionList } from './reach.tsx';
+import { ReachedMinionList } from './reached-minions.tsx';
 
 const OPERATION_LABELS = {
   create: 'created it',

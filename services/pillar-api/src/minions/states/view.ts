@@ -10,7 +10,7 @@ import {
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { toIsoTime } from '../../estate/view-fields.ts';
-import type { StateReliabilityMonitor } from './evidence.ts';
+import type { StateReliabilityMonitor } from './reliability.ts';
 import { findMasterSilentSinceMs, getLastMasterContactMs } from './silence.ts';
 
 export type MinionStatusDeps = {

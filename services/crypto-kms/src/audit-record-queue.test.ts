@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
-import { type AuditQueueTelemetry, createAuditRecordQueue } from './record-queue.ts';
+import { type AuditQueueTelemetry, createAuditRecordQueue } from './audit-record-queue.ts';
 
 function createWatcher(): AuditQueueTelemetry & { pending: number; lost: number; unstorable: string[] } {
   const watcher = {

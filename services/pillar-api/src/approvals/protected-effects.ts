@@ -26,9 +26,9 @@ import { parseRule } from '../minions/membership/rule.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { withRuleMemberships } from '../pipeline/evaluate.ts';
 import { canChangeMinionScopes } from '../pipeline/records.ts';
-import { withMinionRemovalEffects } from './departure.ts';
-import { findGainedScopesAndTasks } from './gains.ts';
+import { findGainedScopesAndTasks } from './gained-scopes.ts';
 import { createMembershipNoteCollector } from './membership-notes.ts';
+import { withMinionRemovalEffects } from './minion-removal-effects.ts';
 import { createSecretVersionIdentifier } from './secret-ids.ts';
 
 export type ProtectedMinionEffects = {

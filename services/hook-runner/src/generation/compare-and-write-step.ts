@@ -1,7 +1,7 @@
 import { ColonnadeError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
-import { formatMinionName } from '../store/touches.ts';
+import { formatMinionName } from '../store/touched-targets.ts';
 import type { Telemetry } from '../telemetry.ts';
 import {
   type ActivationContext,

@@ -15,6 +15,7 @@ import { isSameValue, isWholeSecret } from '../lib/values.ts';
 import { Checkbox } from './choices.tsx';
 import { describeMove, MovedPillarImpactNote, useDeletedNotice } from './concurrent-changes.tsx';
 import { describeMergeConflicts } from './conflicts.ts';
+import { parseEditorContent, toEditorContent } from './content.ts';
 import { getLostSecretWarnings, getTextDiagnostics, hasNewSecret, hasSecretFields } from './diagnostics.ts';
 import {
   DraftForm,
@@ -27,7 +28,6 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, markDraftsAsSecret } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import { parseEditorContent, toEditorContent } from './entry.ts';
 import { mergeThreeWay, type ThreeWayMergeResult } from './field-merge.ts';
 import { saveChange, type UnsavedPillarChange } from './save.ts';
 import { useSecretTypeConfirmation } from './secret-type.tsx';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLeaselessRunnerDetector } from './readers.ts';
+import { createLeaselessRunnerDetector } from './leaseless-runners.ts';
 
 /** @param polls one character per poll: `r` finds a reader, `-` finds none, and `!` gets no response from NATS */
 async function runPolls(polls: string) {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { OutboxRow } from '@colonnade/estate-store';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
-import { readCollectionAncestryLookup } from './branches.ts';
+import { readCollectionAncestryLookup } from './collection-ancestry.ts';
 
 const deletion = {
   ...buildCollectionEvent('collection.deleted', {

@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { fc } from '@colonnade/test-support/property';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { decode, encode } from '../bus/codec.ts';
+import { decryptForMergerCodec as wire } from './decrypt-codec.ts';
 import { kmsDecryptForMerger } from './kms.ts';
-import { decryptForMergerCodec as wire } from './open-wire.ts';
 
 const enc = { $enc: { v: 1n, ct_b64: 'AA==', alg: 'A256GCM' } };
 const context = { tgt_type: 'minion', tgt_id: 'a', pillarenv: 'minion_id:a;master:m1', name: 'p' } as const;

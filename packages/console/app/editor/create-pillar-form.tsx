@@ -17,6 +17,13 @@ import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { formatFullValue } from '../lib/values.ts';
 import { RadioGroup } from './choices.tsx';
+import {
+  type EditorContent,
+  type EditorDiagnostic,
+  formatAsEditorContent,
+  parseEditorContent,
+  toEditorContent,
+} from './content.ts';
 import { createPillar, type NewPillarBody, type PillarCreation } from './create-pillar.ts';
 import { findSecretsBecomingPlain, getTextDiagnostics, hasSecretFields } from './diagnostics.ts';
 import {
@@ -31,17 +38,10 @@ import {
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import {
-  type EditorContent,
-  type EditorDiagnostic,
-  formatAsEditorContent,
-  parseEditorContent,
-  toEditorContent,
-} from './entry.ts';
 import { findRemovalsIgnoredByMerge, findReorderedLists, pickChangedFields } from './field-merge.ts';
-import { usePartialOverrideChoice } from './merge-choice.tsx';
+import { MergedValuePreview } from './merged-value-preview.tsx';
+import { usePartialOverrideChoice } from './partial-override-choice.tsx';
 import { GeneratedValueRecipeFields, toGenerateMarker } from './recipe.tsx';
-import { MergedValuePreview } from './result-preview.tsx';
 import { countMinions, getScopeMinion } from './scope.ts';
 import { useSecretTypeConfirmation } from './secret-type.tsx';
 import type { CreatePillarTask, EditorRequest } from './task.ts';

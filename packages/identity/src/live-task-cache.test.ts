@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './task-view.ts';
+import { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './live-task-cache.ts';
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 

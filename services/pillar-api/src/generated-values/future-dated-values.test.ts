@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildGenerateMarker } from '@colonnade/value/outline';
-import { createFutureDatedValueSchedule } from './future-values.ts';
+import { createFutureDatedValueSchedule } from './future-dated-values.ts';
 import type { GeneratedSlot } from './slots.ts';
 
 const DAY_MS = 86_400_000;

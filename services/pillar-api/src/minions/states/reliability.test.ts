@@ -4,8 +4,8 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, hooksGenerationProgress, hooksRequestGeneration } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createStateReliabilityMonitor } from './evidence.ts';
 import { recordMinionEvidence } from './record.ts';
+import { createStateReliabilityMonitor } from './reliability.ts';
 
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
   await using dir = await tempDir('evidence');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { getSuccessMessageFormatter } from './confirmations.ts';
+import { getSuccessMessageFormatter } from './success-messages.ts';
 
 test('an acknowledgment asks for another only while the emergency is still waiting', () => {
   const call = [{ path: ['proposal', 'acknowledge'] }, { args: { id: 'e1' } }];

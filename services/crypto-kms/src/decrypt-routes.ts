@@ -22,9 +22,9 @@ import {
 } from './audit-trail.ts';
 import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
 import { assertScopeAllowedForMinion, buildAad, checkOpenContext } from './context.ts';
-import { pickSecretFields } from './fields.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokenService } from './master-tokens.ts';
+import { pickSecretFields } from './secret-fields.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Request = z.output<typeof kmsDecryptForMerger.request>;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
 import { decode, encode, encodeOrdered } from '../bus/codec.ts';
-import { mergerCompileCodec } from './compile-wire.ts';
+import { mergerCompileCodec } from './compile-codec.ts';
 import { mergerCompile } from './merger.ts';
 
 const reply = {

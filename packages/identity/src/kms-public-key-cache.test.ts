@@ -8,7 +8,7 @@ import {
   type PublicJwk,
   STALE_JWKS_TRUST_MS,
 } from '@colonnade/contracts';
-import { createKmsPublicKeyCache } from './key-set.ts';
+import { createKmsPublicKeyCache } from './kms-public-key-cache.ts';
 
 function newKey(kid: string): PublicJwk {
   const { x = '' } = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' });

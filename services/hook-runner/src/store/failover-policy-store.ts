@@ -1,5 +1,5 @@
 import type { Database, Durability, FencedWrite } from './database.ts';
-import { formatMinionName, type MinionName } from './touches.ts';
+import { formatMinionName, type MinionName } from './touched-targets.ts';
 
 /** The leader's link to its copy. */
 export type HistoryCopyLink = {

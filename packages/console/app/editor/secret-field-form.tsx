@@ -14,11 +14,11 @@ import {
   type PillarNameAndScope,
   useDeletedNotice,
 } from './concurrent-changes.tsx';
+import { parseEditorContent, toEditorContent } from './content.ts';
 import { getTextDiagnostics } from './diagnostics.ts';
 import { DraftForm, dropDraftAndCloseEditor, useDraft } from './draft-form.tsx';
 import { findDraft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
-import { parseEditorContent, toEditorContent } from './entry.ts';
 import { useSecretTypeConfirmation } from './secret-type.tsx';
 import type { ReplaceSecretFieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
