@@ -54,6 +54,13 @@ test('simulated hosts and rolling upgrades run alone, and earlier failures come 
   assert.deepEqual(await planBatches(tree.root, '--resume'), ['bc', 'h', 'i', 'j', 'a']);
 });
 
+test('a run that starts in a workspace plans only its tests', { skip }, async (t) => {
+  await using tree = await createFixtureTree({ 'packages/a/a.test.ts': '', 'packages/ab/b.test.ts': '' });
+  t.mock.method(process, 'cwd', () => `${tree.root}/packages/a`);
+  const { batches } = await planRun(tree.root, parseRunOptions([]));
+  assert.deepEqual(batches.flat(), ['packages/a/a.test.ts']);
+});
+
 test('when results are concatenated, the latest one for a file counts', () => {
   const lines = [
     buildResultLine('a'),
