@@ -9,7 +9,7 @@ export type ScopeRestoreConflict = {
 };
 
 export type ScopeRestorePlan = {
-  /** Pillars that have since been deleted. `now` marks the deletion. */
+  /** Pillars that have since been deleted. `current` marks the deletion. */
   create: { past: VersionMetadata; current: VersionMetadata }[];
   update: { past: VersionMetadata; current: VersionMetadata }[];
   delete: VersionMetadata[];
