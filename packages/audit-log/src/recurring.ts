@@ -1,5 +1,5 @@
 import type { ParsedEvent } from './parse-message.ts';
-import { getEventCluster, isNoOpWrite, summarizeEvent } from './summarize.ts';
+import { getEventCluster, isUnchangedInventoryWrite, summarizeEvent } from './summarize.ts';
 
 /** Workloads make these requests all day, and none of them changes the estate. */
 const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([
@@ -20,7 +20,7 @@ export function isRecurringWrite(event: ParsedEvent): boolean {
   const { kind, verb, resource, user } = summarizeEvent(event);
   if (kind !== 'change' || verb.startsWith('delete')) return false;
   if (getEventCluster(event).cluster === undefined)
-    return isNoOpWrite(event) || WORKLOAD_RESOURCES.has(resource);
+    return isUnchangedInventoryWrite(event) || WORKLOAD_RESOURCES.has(resource);
   // Leader election renews a lease under whatever name the program's kubeconfig has.
   if (resource === 'leases' && verb === 'update') return user !== 'system:anonymous';
   return user.startsWith('system:') && !HUMAN_SYSTEM_USERS.has(user) && COMPONENT_RESOURCES.test(resource);

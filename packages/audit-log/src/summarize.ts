@@ -80,7 +80,7 @@ export function getEventCluster({ annotations }: ParsedEvent): Pick<AuditEntry, 
   return cluster === '' ? {} : { cluster };
 }
 
-export function isNoOpWrite({ annotations }: ParsedEvent): boolean {
+export function isUnchangedInventoryWrite({ annotations }: ParsedEvent): boolean {
   return getStringField(annotations, UNCHANGED_INVENTORY_ANNOTATION) === 'true';
 }
 

@@ -25,7 +25,7 @@ export type { MinionStateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type * from './records/bookkeeping.ts';
 export { type MasterHostStatus, type MasterHosts, parseMasterHosts } from './records/master-hosts.ts';
-export type { LastSeenReportRow, MinionStateRow, RefusedMinion } from './records/minion-states.ts';
+export type { EvidenceReportRow, MinionStateRow, RefusedMinion } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export {
   getDeferredSecretStep,

@@ -31,7 +31,7 @@ const MAX_SPACING_MS = 200;
  * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
  * leadership. The jobs that maintain the lease are in `leadership/`.
  */
-export function leaderElectionJob(deps: LeadershipDeps): Job {
+export function leaderTermJob(deps: LeadershipDeps): Job {
   return {
     everyMs: 0,
     run: ({ signal }) => runLeaderTerm(deps, signal),

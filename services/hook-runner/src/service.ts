@@ -29,7 +29,7 @@ import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { type RunningGeneration, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
-import { type LeaderJobDeps, leaderElectionJob, leaderJobs, offerHookSlotsJob } from './jobs.ts';
+import { type LeaderJobDeps, leaderJobs, leaderTermJob, offerHookSlotsJob } from './jobs.ts';
 import type { LeadershipDeps, RunnerLeadership } from './leadership/leadership.ts';
 import { leaseLostError } from './leadership/lease.ts';
 import { prepareHookFolders } from './prepare-folders.ts';
@@ -117,7 +117,7 @@ export async function createHookRunner(
     canLead = value;
   };
   const leading = startJob(
-    leaderElectionJob({
+    leaderTermJob({
       config,
       bus,
       telemetry,

@@ -4,7 +4,7 @@ import {
   parseJournal,
 } from '../../../services/tls-rotator/src/rules/node-facts.ts';
 import type {
-  ApiServerConditions,
+  ApiServerStateAndGates,
   NodeAction,
 } from '../../../services/tls-rotator/src/rules/node-state-machine.ts';
 
@@ -75,7 +75,7 @@ export class ModelNode {
     };
   }
 
-  probe(): ApiServerConditions {
+  probe(): ApiServerStateAndGates {
     const ready = this.isReady();
     const loaded = ready && !this.faults.has('it reports no hash') ? this.process?.loaded : undefined;
     return { ready, loaded, gate: undefined };

@@ -2,7 +2,7 @@ import { MERGE_OPTIONS_PILLAR, SECRET_MASK } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { findSuspectedScalars } from '../host/likely-secrets.ts';
-import type { PlanWithFileLocations, SecretRowPredicate } from './plan-view.ts';
+import type { PlanWithFileLocations, SuspectedSecretRowPredicate } from './plan-view.ts';
 import { findSuspectedSecrets, isListedAsNotSecret } from './suspected-secrets.ts';
 import { findPlainValuesReplacingSecrets } from './unsealed.ts';
 
@@ -13,11 +13,11 @@ const MIN_TRACED_LENGTH = 4;
  * Creates a test for the rows of a plan that would show a plain value that looks like a secret. That includes old
  * values, values that replace a secret, and copies that references make under other names.
  */
-export function createSecretRowPredicate(
+export function createSuspectedSecretRowPredicate(
   { changes = [], effects }: PlanWithFileLocations,
   { records, settings }: Pick<EstateFolder, 'records' | 'settings'>,
-): SecretRowPredicate {
-  const findRowSuspects = ({ path, before, after }: Parameters<SecretRowPredicate>[0]) => {
+): SuspectedSecretRowPredicate {
+  const findRowSuspects = ({ path, before, after }: Parameters<SuspectedSecretRowPredicate>[0]) => {
     const segments = path.split(':');
     if (segments[0] === MERGE_OPTIONS_PILLAR) return [];
     const keys = segments.filter((segment, i) => i === 0 || !/^\d+$/u.test(segment));

@@ -7,7 +7,7 @@ import { EXIT, usageErrorWithoutHelp } from '../errors.ts';
 import { printProposalCreated } from '../review.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
-import { createSecretRowPredicate } from './conceal.ts';
+import { createSuspectedSecretRowPredicate } from './conceal.ts';
 import { assertValidDigest } from './digest.ts';
 import { readFolderAtCommit, readWorkingTree } from './folder.ts';
 import { findChangedFiles, isAncestor, readHead } from './git.ts';
@@ -172,7 +172,8 @@ async function showPlan(
   options: DisplayOptions,
 ): Promise<number> {
   // Markdown is posted where people without access to the estate can read it.
-  const shouldConceal = options.format === 'markdown' ? createSecretRowPredicate(plan, files) : undefined;
+  const shouldConceal =
+    options.format === 'markdown' ? createSuspectedSecretRowPredicate(plan, files) : undefined;
   const view = buildPlanView(plan, { values: !options['no-values'], shouldConceal });
   if (json) await out.json(toPlanJson(plan, { values: !options['no-values'] }));
   else await out.line(options.format === 'markdown' ? formatPlanMarkdown(view) : formatPlanText(view));

@@ -43,9 +43,13 @@ export type PlanWithFileLocations = z.output<typeof zPlanWithFileLocations>;
 type Row = { cells: string[]; diff: DiffLine[] };
 type ChangeFormatter = (sides: BeforeAfterOutlines, path?: string) => { text: string; diff: DiffLine[] };
 /** Whether to leave out the values of a pillar's row, because they may be secrets. */
-export type SecretRowPredicate = (row: BeforeAfterOutlines & { path: string }) => boolean;
+export type SuspectedSecretRowPredicate = (row: BeforeAfterOutlines & { path: string }) => boolean;
 /** `proposal` is the ID with which its proposed secrets are revealed. */
-type ViewOptions = { values: boolean; shouldConceal?: SecretRowPredicate | undefined; proposal?: string };
+type ViewOptions = {
+  values: boolean;
+  shouldConceal?: SuspectedSecretRowPredicate | undefined;
+  proposal?: string;
+};
 
 const MAX_COLUMN_WIDTH = 40;
 const COLORS = { removed: 'red', added: 'green', note: 'dim', context: undefined } as const;

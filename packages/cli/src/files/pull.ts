@@ -19,7 +19,7 @@ import { downloadEstateRecords } from './download.ts';
 import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
 import { findChangedFiles } from './git.ts';
 import {
-  createAlreadyStoredPredicate,
+  createSuspectInRecordsPredicate,
   describeStoredSuspect,
   findSuspectedSecrets,
   withExportedNotSecretPaths,
@@ -119,7 +119,7 @@ async function reportSuspectedSecrets(
 ) {
   const { out, json } = session;
   const settings = withExportedNotSecretPaths(files.settings, records);
-  const isInFiles = createAlreadyStoredPredicate(files.records.map(({ record }) => record));
+  const isInFiles = createSuspectInRecordsPredicate(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
     records.flatMap((record) => findSuspectedSecrets(record, settings)),
     (suspect) => (suspect.secretKeyPath === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),

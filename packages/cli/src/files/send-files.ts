@@ -30,7 +30,7 @@ import { isAncestor, readHead } from './git.ts';
 import { filterRelevantNotes } from './notes.ts';
 import type { PlanWithFileLocations } from './plan-view.ts';
 import {
-  createAlreadyStoredPredicate,
+  createSuspectInRecordsPredicate,
   describeDriftedSuspect,
   describeNewSuspect,
   describePlainValueReplacingSecret,
@@ -110,7 +110,7 @@ export async function checkSuspectedSecrets(
   );
   if (suspects.length === 0) return files;
   const stored = await downloadEstateRecords(session, settings?.repository, settings?.seen);
-  const isStored = createAlreadyStoredPredicate(stored.records);
+  const isStored = createSuspectInRecordsPredicate(stored.records);
   const report = (
     alreadyStored: boolean,
     describe: (suspect: SuspectedSecret, record: EstateFileRecord) => string,

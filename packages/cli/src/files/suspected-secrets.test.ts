@@ -6,11 +6,11 @@ import { readEstateFolder } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { createMarker } from '@colonnade/value/outline';
 import { looksSecret } from '../host/secret-guess.ts';
-import { createSecretRowPredicate } from './conceal.ts';
+import { createSuspectedSecretRowPredicate } from './conceal.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView } from './plan-view.ts';
 import {
-  createAlreadyStoredPredicate,
+  createSuspectInRecordsPredicate,
   findSuspectedSecrets,
   replacesSecret,
   withExportedNotSecretPaths,
@@ -92,7 +92,7 @@ test('a remembered position in a list covers no other value', () => {
 });
 
 test('a value counts as stored only with the same path and text', () => {
-  const isStored = createAlreadyStoredPredicate([pillar('db', { passwords: ['one'], token: 'two' })]);
+  const isStored = createSuspectInRecordsPredicate([pillar('db', { passwords: ['one'], token: 'two' })]);
   const edited = pillar('db', { passwords: ['new', 'one'], token: 'one' });
   assert.deepEqual(findSuspectedSecrets(edited, {}).map(isStored), [false, true, false]);
 });
@@ -122,7 +122,10 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
   const records = [
     { record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', findLine: () => 1 },
   ];
-  const shouldConceal = createSecretRowPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
+  const shouldConceal = createSuspectedSecretRowPredicate(plan, {
+    records,
+    settings: { not_secret: ['db:api_key'] },
+  });
   const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
   assert.equal(markdown.match(/not shown: looks like a secret/gu)?.length, 4);
@@ -160,7 +163,7 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     problems.map(({ code, file, line }) => [code, file, line]),
     [['generated', 'estate/collections/shop.yaml', 4]],
   );
-  const shouldConceal = createSecretRowPredicate(plan, files);
+  const shouldConceal = createSuspectedSecretRowPredicate(plan, files);
   const markdown = formatPlanMarkdown(buildPlanView({ ...plan, problems }, { values: true, shouldConceal }));
   assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
@@ -176,7 +179,7 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     );
   const allowedView = buildPlanView(plan, {
     values: true,
-    shouldConceal: createSecretRowPredicate(plan, droppingFiles),
+    shouldConceal: createSuspectedSecretRowPredicate(plan, droppingFiles),
   });
   assert.doesNotMatch(formatPlanMarkdown(allowedView), /hunter/u);
   assert.deepEqual(

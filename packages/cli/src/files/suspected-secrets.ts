@@ -62,7 +62,7 @@ export function isListedAsNotSecret(path: string, settings: FolderSettings | und
 }
 
 /** Creates a test for whether the records already hold a suspect at its path, in any scope. */
-export function createAlreadyStoredPredicate(
+export function createSuspectInRecordsPredicate(
   records: readonly EstateFileRecord[],
 ): (suspect: SuspectedSecret) => boolean {
   const getKey = ({ path, text }: SuspectedSecret) => JSON.stringify([path, text]);

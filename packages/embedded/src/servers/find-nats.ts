@@ -12,7 +12,7 @@ import {
   type ServerBinary,
   type ServerBinarySpec,
 } from './find-server.ts';
-import { findAptMirror, formatDistributionName } from './mirror.ts';
+import { findAptMirror, formatDistributionRelease } from './mirror.ts';
 import { findPip, type Pip, unpackPip } from './pip.ts';
 import { findOnPath, isOnPath, runCommand } from './tools.ts';
 
@@ -74,7 +74,7 @@ function createDebianMethod(env: NodeJS.ProcessEnv): InstallMethod {
       if (mirror?.distribution !== 'debian' || mirror.release === 'bullseye') return false;
       const forkyMirror = { ...mirror, release: 'forky' };
       return {
-        label: `${formatDistributionName(forkyMirror)} (unpacked into the cache)`,
+        label: `${formatDistributionRelease(forkyMirror)} (unpacked into the cache)`,
         install: (dir) =>
           unpackDebianPackages('nats-server', ['nats-server'], dir, env, {
             mirror: forkyMirror,

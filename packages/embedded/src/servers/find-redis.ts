@@ -8,7 +8,7 @@ import {
   type ServerBinarySpec,
 } from './find-server.ts';
 import type { ManualInstall } from './install-advice.ts';
-import { type AptMirror, findAptMirror, formatDistributionName } from './mirror.ts';
+import { type AptMirror, findAptMirror, formatDistributionRelease } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
 const NAME = 'redis-server';
@@ -41,7 +41,7 @@ function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
       const mirror = await findLaterRelease(env);
       const options = { mirror, dependencies: mirror ? 'all' : 'missing' } as const;
       return {
-        label: `${mirror ? formatDistributionName(mirror) : 'apt'} (unpacked into the cache)`,
+        label: `${mirror ? formatDistributionRelease(mirror) : 'apt'} (unpacked into the cache)`,
         install: (dir) => unpackDebianPackages(NAME, [NAME, 'redis-tools'], dir, env, options),
       };
     },

@@ -53,6 +53,6 @@ export function formatAptSourcesList({ distribution, release, components, url }:
     .join('');
 }
 
-export function formatDistributionName({ distribution, release }: AptMirror): string {
+export function formatDistributionRelease({ distribution, release }: AptMirror): string {
   return `${distribution === 'debian' ? 'Debian' : 'Ubuntu'} ${release}`;
 }

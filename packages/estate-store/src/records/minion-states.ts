@@ -43,7 +43,7 @@ export type MinionStateRow = {
 };
 
 /** When a source last reported. Like `MinionStateRow`, this is evidence. */
-export type LastSeenReportRow = {
+export type EvidenceReportRow = {
   /** `master:ID`, `refused:MASTER`, `credential:ID` or `generations`. */
   id: string;
   incarnation: string;
@@ -74,7 +74,7 @@ export type RefusedMinion = {
 };
 
 export function parseRefusedMinions(
-  row: LastSeenReportRow | undefined,
+  row: EvidenceReportRow | undefined,
   incarnation: string,
 ): RefusedMinion[] {
   return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];

@@ -7,7 +7,7 @@ import type {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteRow } from './bookkeeping.ts';
-import type { LastSeenReportRow, MinionStateRow } from './minion-states.ts';
+import type { EvidenceReportRow, MinionStateRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
 
 /**
@@ -235,7 +235,7 @@ export type RecordByTable = {
   former: PreviousStateRow;
   notes: TickNoteRow;
   minion_states: MinionStateRow;
-  reports: LastSeenReportRow;
+  reports: EvidenceReportRow;
 };
 
 /** Everything that makes up an estate, apart from its clock. */

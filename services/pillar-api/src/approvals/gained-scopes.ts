@@ -20,7 +20,7 @@ import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import type { SecretVersionIdentifier } from './secret-ids.ts';
+import type { SecretVersionResolver } from './secret-ids.ts';
 
 type Store = Estate['store'];
 
@@ -49,7 +49,7 @@ export async function findGainedScopesAndTasks(
   protections: readonly ProtectionRecord[],
   mutations: readonly Mutation[],
   watch: WatcherFactory,
-  secretIds: SecretVersionIdentifier,
+  secretIds: SecretVersionResolver,
 ): Promise<GainedScopesAndTasks> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
@@ -141,7 +141,7 @@ function createGainFinder(
 async function hashSource(
   store: Store,
   source: Source,
-  secretIds: SecretVersionIdentifier,
+  secretIds: SecretVersionResolver,
 ): Promise<SourceContent | undefined> {
   const filter = toPillarFilter(source);
   const allPillars = await Array.fromAsync(iterateRows((page) => store.listPillars(filter, page)));

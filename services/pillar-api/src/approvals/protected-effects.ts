@@ -29,7 +29,7 @@ import { canChangeMinionScopes } from '../pipeline/records.ts';
 import { findGainedScopesAndTasks } from './gained-scopes.ts';
 import { createMembershipNoteCollector } from './membership-notes.ts';
 import { withMinionRemovalEffects } from './minion-removal-effects.ts';
-import { createSecretVersionIdentifier } from './secret-ids.ts';
+import { createSecretVersionResolver } from './secret-ids.ts';
 
 export type ProtectedMinionEffects = {
   /**
@@ -71,7 +71,7 @@ export async function previewProtectedMinionEffects(
   const { store } = estate;
   const protections = await store.listProtections();
   const deleted = await readDeletedMinions(store, since);
-  const secretIds = createSecretVersionIdentifier(
+  const secretIds = createSecretVersionResolver(
     store,
     since,
     new Set(change.mutations.map(getExistingPid)),

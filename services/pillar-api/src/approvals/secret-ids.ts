@@ -20,7 +20,7 @@ import { listCertificateRecipes } from '../generated-values/slots.ts';
 const MAX_VERSIONS_SEARCHED = 100;
 const FIELD_ID_LENGTH = 12;
 
-export type SecretVersionIdentifier = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
+export type SecretVersionResolver = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
   /** Returns the tick at which a user last changed a pillar's secrets, or 0 if no one has since the proposal. */
   findReplacement(pillar: PillarRecord): Promise<number>;
 };
@@ -31,12 +31,12 @@ export type SecretVersionIdentifier = Pick<EffectsWatcher, 'prepare' | 'identify
  * `since` counts too. So does the rotation step of a certificate's CA, which advances before the certificate is reissued.
  * @param editedPids the pids of the proposal's own pillars, whose later changes are replayed instead
  */
-export function createSecretVersionIdentifier(
+export function createSecretVersionResolver(
   store: Pick<EstateStore, 'listVersions' | 'readReasons'>,
   since: number,
   editedPids: ReadonlySet<string | undefined>,
   listAuthorities: () => Promise<readonly CertificateAuthority[]>,
-): SecretVersionIdentifier {
+): SecretVersionResolver {
   let authorities: readonly CertificateAuthority[] | undefined;
   // Layers are compared by identity, so each record is converted only once.
   const identified = new WeakMap<PillarRecord, PillarRecord>();

@@ -7,7 +7,7 @@ import { type ApiServerStarts, addApiServerStarts, isCrashLoop, NO_STARTS } from
 import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import { appendNodeState, describeRollingBack } from '../rules/node-messages.ts';
 import {
-  type ApiServerConditions,
+  type ApiServerStateAndGates,
   chooseNextAction,
   hasUnfinishedWork,
   type NodeAction,
@@ -39,7 +39,7 @@ export type DriveNodeJob = {
   onStepFailed: (step: string, error: ColonnadeError) => Promise<void>;
 };
 
-type Gates = Pick<ApiServerConditions, 'gate' | 'gateReload'>;
+type Gates = Pick<ApiServerStateAndGates, 'gate' | 'gateReload'>;
 
 export type DriveNodeResult =
   | { end: 'done' }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { NodeFacts } from './node-facts.ts';
 import {
-  type ApiServerConditions,
+  type ApiServerStateAndGates,
   chooseNextAction,
   hasUnfinishedWork,
   type NodeAction,
@@ -19,7 +19,7 @@ const PLAN: NodePlan = {
   file: '/etc/kubernetes/authentication.yaml',
   reload: { timeoutMs: 180_000, otherwiseRestart: false },
 };
-const CONTEXT: ApiServerConditions = {
+const CONTEXT: ApiServerStateAndGates = {
   ready: true,
   gate: 'it is the only node',
   gateReload: undefined,

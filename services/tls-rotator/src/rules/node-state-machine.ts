@@ -51,7 +51,7 @@ export type ReloadPlan = {
   otherwiseRestart: boolean;
 };
 
-export type ApiServerConditions = {
+export type ApiServerStateAndGates = {
   /** Whether the node's own API server is ready, as checked through the SSH connection. */
   ready: boolean;
   /** The address that was checked and the error, if it is not ready. */
@@ -98,7 +98,11 @@ const MAX_BACK_OFF_MS = 300_000;
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
  * inspection shows everything needed to resume.
  */
-export function chooseNextAction(facts: NodeFacts, plan: NodePlan, context: ApiServerConditions): NodeAction {
+export function chooseNextAction(
+  facts: NodeFacts,
+  plan: NodePlan,
+  context: ApiServerStateAndGates,
+): NodeAction {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
   if (manifest.where === 'missing')
@@ -118,7 +122,7 @@ function toFailAction({ step, output }: StepFailure): Extract<NodeAction, { do: 
   return { do: 'fail', step, reason: output };
 }
 
-function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: ApiServerConditions): NodeAction {
+function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: ApiServerStateAndGates): NodeAction {
   const { manifest, ca, lastJournal } = facts;
   if (manifest.where === 'parked') return { do: 'unpark' };
   const apply = chooseApplyMode(plan, context);
@@ -145,7 +149,7 @@ function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: ApiServ
  */
 export function findApiServerDownReason(
   { processes }: Pick<NodeFacts, 'processes'>,
-  { ready, probeError }: Pick<ApiServerConditions, 'ready' | 'probeError'>,
+  { ready, probeError }: Pick<ApiServerStateAndGates, 'ready' | 'probeError'>,
   apply: NodeJournal['apply'],
 ): string | undefined {
   if (!ready) return `its API server is not ready${parenthesize(probeError)}`;
@@ -172,7 +176,7 @@ function findUnreadReason({ processes }: NodeFacts): string | undefined {
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
  * journal.
  */
-function chooseApplyMode({ reload }: NodePlan, { loaded }: ApiServerConditions): NodeJournal['apply'] {
+function chooseApplyMode({ reload }: NodePlan, { loaded }: ApiServerStateAndGates): NodeJournal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
   return reload.otherwiseRestart ? 'restart' : undefined;
@@ -212,7 +216,7 @@ function chooseForwardAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: ApiServerConditions,
+  context: ApiServerStateAndGates,
 ): NodeAction {
   // The source has changed since work started. A rollback should still restore the original file.
   if (journal.target !== plan.target) return { do: 'begin', journal: createJournal(facts, plan, journal) };
@@ -240,7 +244,7 @@ function chooseRollbackAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: ApiServerConditions,
+  context: ApiServerStateAndGates,
 ): NodeAction {
   if ((journal.resumed ?? journal.attempt) !== plan.attempt)
     return { do: 'resume', journal: buildResumedJournal(journal, plan) };
@@ -276,7 +280,7 @@ function isFileRestoreEnough(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  { ready }: ApiServerConditions,
+  { ready }: ApiServerStateAndGates,
 ): boolean {
   if (!ready) return false;
   if (journal.apply === 'reload')
@@ -291,7 +295,7 @@ function chooseApplyAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: ApiServerConditions,
+  context: ApiServerStateAndGates,
 ): NodeAction | StepFailure {
   if (journal.apply === 'reload') return chooseReloadAction(facts, journal, plan, context);
   if (hasOldProcess(facts, journal)) return chooseRestartAction(facts, journal, context);
@@ -319,7 +323,7 @@ function chooseReloadAction(
   facts: NodeFacts,
   journal: NodeJournal,
   plan: NodePlan,
-  context: ApiServerConditions,
+  context: ApiServerStateAndGates,
 ): NodeAction | StepFailure {
   const expectedHash = journal.phase === 'forward' ? journal.target : journal.previous;
   if (context.ready && context.loaded === expectedHash) return FINISH;
@@ -343,7 +347,7 @@ const RELOAD_TIMEOUT_MS = 180_000;
 function chooseRestartAction(
   facts: NodeFacts,
   journal: NodeJournal,
-  context: ApiServerConditions,
+  context: ApiServerStateAndGates,
 ): NodeAction | StepFailure {
   if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.

@@ -5,7 +5,7 @@ import { PAGE_SIZE, usePages } from '../../api/load.ts';
 import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { linkTo, navigate, route } from '../../lib/router.ts';
-import { HOST_PRESENCE_FILTERS, StateCell } from './state.tsx';
+import { HOST_STATE_FILTERS, StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
@@ -19,7 +19,7 @@ export function MinionList({ collection }: { collection?: string }) {
           master,
           collection,
           state,
-          ...HOST_PRESENCE_FILTERS[host]?.query,
+          ...HOST_STATE_FILTERS[host]?.query,
           cursor,
           limit: cursor ? PAGE_SIZE : '100',
         },

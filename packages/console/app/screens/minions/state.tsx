@@ -20,7 +20,7 @@ export function StateFilters() {
   return (
     <>
       <FilterSelect name="state" label="State" allLabel="All states" choices={STATES} />
-      <FilterSelect name="host" label="Host" allLabel="All hosts" choices={HOST_PRESENCE_FILTERS} />
+      <FilterSelect name="host" label="Host" allLabel="All hosts" choices={HOST_STATE_FILTERS} />
     </>
   );
 }
@@ -50,7 +50,7 @@ function FilterSelect({ name, label, allLabel, choices }: FilterSelectProps) {
 }
 
 /** The values of `host` in the URL, with their queries. */
-export const HOST_PRESENCE_FILTERS: Record<string, { label: string; query: Record<string, string> }> = {
+export const HOST_STATE_FILTERS: Record<string, { label: string; query: Record<string, string> }> = {
   present: { label: 'Not gone', query: { gone: 'false' } },
   gone: { label: 'Gone', query: { gone: 'true' } },
   rekeyed: { label: 'Re-keyed', query: { rekeyed: 'true' } },
