@@ -45,7 +45,7 @@ const TOO_LARGE = 413;
 const isRejected = (attempt: Attempt): attempt is { status: number } =>
   'status' in attempt && REJECTION_STATUSES.has(attempt.status);
 
-/** What a sender remembers across lists, to tell a bad event from an outage. */
+/** The state that a sender keeps across lists, to tell a bad event from an outage. */
 type SendHistory = {
   lastDelivered: WebhookEvent | undefined;
   consecutiveRejections: number;

@@ -52,8 +52,8 @@ export type ResolverState = {
   readonly standInsByName: Map<string, ValueObject>;
   /** Bound to this state once, so that resolving a node allocates no callback. */
   readonly resolveMarker: (marker: ValueObject) => ResolvedNode;
-  /** What references have added to the names resolved so far. */
+  /** The size that references have added to the names resolved so far. */
   addedBytes: number;
-  /** What references have added to all strings built so far, including intermediate ones. */
+  /** The size that references have added to all strings built so far, including intermediate ones. */
   builtBytes: number;
 };

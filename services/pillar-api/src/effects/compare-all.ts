@@ -41,7 +41,7 @@ type Comparers = {
   exactComparer: PillarComparer | undefined;
 };
 
-/** What the steps of one comparison share. */
+/** The state that the steps of one comparison share. */
 type ComparisonRun = ComparisonPlan &
   Comparers & {
     loader: ScopeLoader;
