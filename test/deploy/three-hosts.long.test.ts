@@ -34,7 +34,9 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
 
   async function runExample(example: string, extraArgs = ''): Promise<string> {
     untriedExamples.delete(example);
-    return await operator.run(`${formatExampleCommand(example)} ${extraArgs}`);
+    // Keep the backups inside the test's own folder.
+    const command = formatExampleCommand(example).replace('/mnt/backups', 'backups');
+    return await operator.run(`${command} ${extraArgs}`);
   }
 
   const buildPlacement = (kms: readonly SimulatedHost[], extraInstances: object = {}) => ({
@@ -255,9 +257,9 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
 
   test('a backup can be verified, and does not replace data by accident', async () => {
     backedUp = await site.readContents(a, await findLeader([a, b]));
-    await runExample('backup create backups/monday');
-    await runExample('backup verify backups/monday');
-    assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
+    await runExample('backup create /mnt/backups/monday');
+    await runExample('backup verify /mnt/backups/monday');
+    assert.match(await runExample('backup drill /mnt/backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
     await operator.run('colonnade pillar create later --root --value 1');
     await operator.assertRefused('colonnade backup restore backups/monday', /has data already/u);
   });
@@ -267,7 +269,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await site.writeSiteConfig(buildSingleHostConfig());
     await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-proven-backup secrets');
     await operator.run('mv hooks.d lost');
-    const output = await runExample('backup restore backups/monday', '2>&1');
+    const output = await runExample('backup restore /mnt/backups/monday', '2>&1');
     assert.match(
       output,
       /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u,
@@ -278,7 +280,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
-    const output = await runExample('backup restore backups/monday --replace', '--yes --verify 2>&1');
+    const output = await runExample('backup restore /mnt/backups/monday --replace', '--yes --verify 2>&1');
     // The previous test gave the master a token that is newer than the backup.
     assert.match(output, /the master salt-east may get no pillars/u);
     await operator.run('colonnade deploy master salt-east');

@@ -214,7 +214,7 @@ export const DEPLOY_COMMANDS = [
       'The API pauses while the estate and the streams are copied, but known minions keep getting their pillars. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
     args: { dir: { help: 'a new folder' } },
     options: FILE_OPTION,
-    examples: [['backup create backups/monday', 'back up the installation in colonnade.yaml']],
+    examples: [['backup create /mnt/backups/monday', 'store it away from the "secrets" folder']],
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options);
       const { created_at } = await deploy.createBackup(site, args.dir);
@@ -228,7 +228,7 @@ export const DEPLOY_COMMANDS = [
       'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
     args: { dir: { help: 'a folder written by "backup create"' } },
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
-    examples: [['backup drill backups/monday', 'does not affect the running installation']],
+    examples: [['backup drill /mnt/backups/monday', 'does not affect the running installation']],
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options);
       await printResult(session, 'The backup passed the drill', await deploy.runRestoreDrill(site, args.dir));
@@ -248,8 +248,8 @@ export const DEPLOY_COMMANDS = [
       ...YES_OPTION,
     },
     examples: [
-      ['backup restore backups/monday', 'onto empty hosts'],
-      ['backup restore backups/monday --replace', 'roll an installation back to the backup'],
+      ['backup restore /mnt/backups/monday', 'onto empty hosts'],
+      ['backup restore /mnt/backups/monday --replace', 'roll an installation back to the backup'],
     ],
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
@@ -266,7 +266,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup verify',
     summary: 'check every file in a backup against its checksum',
     args: { dir: { help: 'a folder written by "backup create"' } },
-    examples: [['backup verify backups/monday', 'works without hosts or secrets']],
+    examples: [['backup verify /mnt/backups/monday', 'works without hosts or secrets']],
     async run(session, { args }) {
       const { verifyBackupChecksums } = await import('@colonnade/deploy');
       const { created_at, version, files } = await verifyBackupChecksums(args.dir);
