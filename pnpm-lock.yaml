@@ -238,6 +238,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../health
       '@colonnade/test-support':
         specifier: workspace:*
         version: link:../../test/support
@@ -274,6 +277,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../health
       '@colonnade/keyring':
         specifier: workspace:*
         version: link:../keyring
@@ -418,6 +424,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../estate-store
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../health
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../identity
@@ -508,6 +517,21 @@ importers:
       '@colonnade/test-support':
         specifier: workspace:*
         version: link:../../test/support
+
+  packages/health:
+    dependencies:
+      '@colonnade/bus':
+        specifier: workspace:*
+        version: link:../bus
+      '@colonnade/contracts':
+        specifier: workspace:*
+        version: link:../contracts
+      '@colonnade/estate-store':
+        specifier: workspace:*
+        version: link:../estate-store
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/identity:
     dependencies:
@@ -707,6 +731,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../../packages/contracts
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../../packages/health
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../../packages/policies
@@ -744,6 +771,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../../packages/estate-store
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../../packages/health
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../../packages/identity
@@ -842,6 +872,9 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../../packages/contracts
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../../packages/health
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../../packages/service-kit
@@ -894,6 +927,9 @@ importers:
       '@colonnade/estate-store':
         specifier: workspace:*
         version: link:../packages/estate-store
+      '@colonnade/health':
+        specifier: workspace:*
+        version: link:../packages/health
       '@colonnade/identity':
         specifier: workspace:*
         version: link:../packages/identity

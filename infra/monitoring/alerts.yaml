@@ -166,7 +166,7 @@ groups:
           summary: "The health check {{ $labels.check }} has a warning about {{ $labels.about }}."
           check: none
           runbook: docs/reference/health.md
-  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.
+  # "npm run generate" writes the rest, from packages/health/src/checks.
   - name: colonnade-health
     rules:
       - alert: PartDoesNotAnswer

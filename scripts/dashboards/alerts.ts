@@ -1,18 +1,15 @@
-import { HEALTH_CHECKS, type HealthCheckDefinition } from '../../packages/contracts/src/health/checks.ts';
+import { listProblemDefinitions, type ProblemDefinition } from '../../packages/health/src/index.ts';
 
-const GENERATED_MARKER =
-  '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
+const GENERATED_MARKER = '  # "npm run generate" writes the rest, from packages/health/src/checks.\n';
 
 /** Appends each health check's alert to the handwritten rules. */
 export function withHealthAlerts(rules: string): string {
   const [handwritten = ''] = rules.split(GENERATED_MARKER);
-  const added = Object.entries<HealthCheckDefinition>(HEALTH_CHECKS).map(([name, check]) =>
-    formatAlertRule(name, check),
-  );
+  const added = listProblemDefinitions().map(formatAlertRule);
   return `${handwritten}${GENERATED_MARKER}  - name: colonnade-health\n    rules:\n${added.join('')}`;
 }
 
-function formatAlertRule(name: string, { alert, summary, rule }: HealthCheckDefinition): string {
+function formatAlertRule({ name, alert, summary, rule }: ProblemDefinition): string {
   const condition =
     rule?.expr ?? `max by (about) (colonnade_health_problem{check="${name}"})\n        for: 2m`;
   return `      - alert: ${alert}

@@ -1,10 +1,5 @@
-import {
-  EVIDENCE_SOURCES,
-  formatQuantity,
-  HEALTH_CHECKS,
-  type HealthCheckDefinition,
-} from '../../packages/contracts/src/index.ts';
-import { ALL_CHECKS } from '../../services/pillar-api/src/health/all-checks.ts';
+import { formatQuantity } from '../../packages/contracts/src/index.ts';
+import { ALL_CHECKS, EVIDENCE_SOURCES, listProblemDefinitions } from '../../packages/health/src/index.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 const TIME_UNITS = [
@@ -15,14 +10,12 @@ const TIME_UNITS = [
 ] as const;
 
 export function renderHealthPage(): string {
-  const rows = Object.entries<HealthCheckDefinition>(HEALTH_CHECKS).map(
-    ([name, { alert, when, needs, limits }]) => [
-      inlineCode(name),
-      inlineCode(alert),
-      when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
-      needs.map((evidence) => EVIDENCE_SOURCES[evidence]).join(', '),
-    ],
-  );
+  const rows = listProblemDefinitions().map(({ name, alert, when, needs, limits }) => [
+    inlineCode(name),
+    inlineCode(alert),
+    when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
+    needs.map((evidence) => EVIDENCE_SOURCES[evidence]).join(', '),
+  ]);
   const warnings = ALL_CHECKS.flatMap(({ name, warnsWhen }) =>
     warnsWhen ? [[inlineCode(name), warnsWhen]] : [],
   );

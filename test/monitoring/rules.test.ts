@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { findOnPath } from '@colonnade/embedded/servers';
+import { listProblemDefinitions } from '@colonnade/health';
 import { tempDir } from '@colonnade/test-support/temp';
 import { withHealthAlerts } from '../../scripts/dashboards/alerts.ts';
 import { renderDashboard } from '../../scripts/dashboards/grafana.ts';
@@ -51,10 +51,10 @@ test('each alert names a section of the manual', () => {
 });
 
 test('each handwritten alert names the health check that covers it, or says that none does', () => {
-  const generated = Object.values(HEALTH_CHECKS).map(({ alert }) => `${alert}\n`);
+  const generated = listProblemDefinitions().map(({ alert }) => `${alert}\n`);
   for (const alert of alerts.filter((text) => !generated.some((name) => text.startsWith(name)))) {
     const [, check = ''] = /^ +check: (\w+)$/mu.exec(alert) ?? [];
-    assert.ok(check === 'none' || check in HEALTH_CHECKS, alert);
+    assert.ok(check === 'none' || listProblemDefinitions().some(({ name }) => name === check), alert);
   }
 });
 
@@ -75,7 +75,7 @@ test('the dashboards match the output of npm run generate', () => {
 test('each health check has an alert and a row in the manual', () => {
   const rules = read('infra/monitoring/alerts.yaml');
   assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
-  for (const [check, { alert }] of Object.entries(HEALTH_CHECKS))
+  for (const { name: check, alert } of listProblemDefinitions())
     assert.ok(read('docs/reference/health.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
 });
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { HealthCheckName, HealthReport } from '@colonnade/contracts';
+import type { HealthReport } from '@colonnade/contracts';
 import { startService } from '@colonnade/embedded';
 import type { RealBus } from './real-bus.ts';
 import { tempDir } from './temp.ts';
@@ -22,11 +22,7 @@ export function createHealthClient(url: string, token: string) {
   };
   const fetchWarningText = async (): Promise<string> => ((await fetchReport()).warnings ?? []).join('\n');
   /** Waits for a line in the health report, and for the metric that triggers its alert. */
-  const waitForFinding = (
-    check: HealthCheckName,
-    line: RegExp,
-    section: 'problems' | 'warnings' = 'problems',
-  ) =>
+  const waitForFinding = (check: string, line: RegExp, section: 'problems' | 'warnings' = 'problems') =>
     waitFor(
       String(line),
       async () => {

@@ -6,7 +6,7 @@ export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
-export type { ProcessPlacement } from './deploy-metadata.ts';
+export type { LastBackup, ProcessPlacement } from './deploy-metadata.ts';
 export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
 export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';
@@ -14,6 +14,7 @@ export type { InboxEvent } from './exchange/inbox.ts';
 export { deriveExchangeSecret, deriveExchangeUserKey } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
 export {
+  type BusSnapshot,
   type ConsumerLag,
   connectInspector,
   type Inspector,

@@ -4,7 +4,6 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
-import { checkUnreachableReplicas } from '@colonnade/bus/check-streams';
 import {
   AUDIT_STREAM,
   auditSubject,
@@ -13,6 +12,7 @@ import {
   startCall,
   taskStateSubject,
 } from '@colonnade/contracts';
+import { checkUnreachableReplicas } from '@colonnade/health';
 import { getCliPath } from '@colonnade/test-support/bundles';
 import { startRealBus } from '@colonnade/test-support/real-bus';
 import { skipWithout } from '@colonnade/test-support/servers';

@@ -1,7 +1,8 @@
 // The `doctor` check for certificates that are about to expire.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { computeExpiryThreshold, HEALTH_CHECKS, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
+import { computeExpiryThreshold, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
+import { OWN_CERTIFICATE_PROBLEM } from '@colonnade/health';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
 import { runOnHost } from './hosts/shell.ts';
@@ -42,7 +43,7 @@ export function checkCertificateExpiry(files: readonly CertificateFile[], warnDa
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
   if (certificates[0] === undefined)
     throw new Error('there are no certificates: run "colonnade deploy apply"');
-  const limits = { leftMs: warnDays * DAY_MS, leftShare: HEALTH_CHECKS.own_certificate.limits.leftShare };
+  const limits = { leftMs: warnDays * DAY_MS, leftShare: OWN_CERTIFICATE_PROBLEM.limits.leftShare };
   const overdue = certificates.find(
     (certificate) =>
       Date.now() >

@@ -1,7 +1,12 @@
 import { readdirSync } from 'node:fs';
-import { checkBackupAge } from '@colonnade/bus/check-expiry';
-import { checkStreamUsage } from '@colonnade/bus/check-streams';
-import { formatQuantity, HEALTH_CHECKS } from '@colonnade/contracts';
+import { formatQuantity } from '@colonnade/contracts';
+import {
+  checkBackupAge,
+  checkStreamUsage,
+  OWN_CERTIFICATE_PROBLEM,
+  STREAM_PROBLEM,
+  TOKEN_PROBLEM,
+} from '@colonnade/health';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';
 import { checkOutdatedBridgeKeys } from './bridge-key-usage.ts';
@@ -47,9 +52,9 @@ import { checkTokenLifetimes, type ListedToken } from './token-lifetimes.ts';
 type Master = { id: string; token_ids: string[] };
 
 const DAY_MS = 86_400_000;
-const CERTIFICATE_WARNING_DAYS = HEALTH_CHECKS.own_certificate.limits.doctorMs / DAY_MS;
-const TOKEN_WARNING_DAYS = HEALTH_CHECKS.token.limits.doctorMs / DAY_MS;
-const MAX_FILL_PERCENT = 100 * HEALTH_CHECKS.stream.limits.doctorShare;
+const CERTIFICATE_WARNING_DAYS = OWN_CERTIFICATE_PROBLEM.limits.doctorMs / DAY_MS;
+const TOKEN_WARNING_DAYS = TOKEN_PROBLEM.limits.doctorMs / DAY_MS;
+const MAX_FILL_PERCENT = 100 * STREAM_PROBLEM.limits.doctorShare;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
 export async function runDoctor(originalSite: Installation, timeoutMs: number): Promise<DoctorFinding[]> {

@@ -1,106 +1,141 @@
-import { checkBackupAge, checkOwnCertificates } from '@colonnade/bus/check-expiry';
-import { checkAbsentReaders, checkStreamUsage } from '@colonnade/bus/check-streams';
-import { PROCESS_CHECKS, type RunnableHealthCheck, STREAM_CHECKS } from '@colonnade/bus/health-checks';
-import { auditRetentionCheck } from './audit-retention.ts';
-import { createBrokenReferenceCheck } from './broken-references.ts';
-import { checkBridge } from './check-bridge.ts';
-import { checkOutdatedBridgeKeys } from './check-bridge-keys.ts';
-import { checkDisks, checkStoreDisk, checkUnreadablePaths } from './check-disks.ts';
-import { checkGeneratedValues } from './check-generated.ts';
-import { checkIssuers } from './check-issuers.ts';
-import { checkOutbox } from './check-outbox.ts';
-import { checkMissingEventsRole } from './check-roles.ts';
-import { checkRootKey } from './check-root-key.ts';
-import { checkTlsRotations } from './check-rotation.ts';
-import { checkExtraSaltBoxListeners, checkSaltBoxRedisFailures } from './check-salt-box.ts';
-import { dateJumpCheck } from './date-jumps.ts';
-import { emptySaltKeyListCheck } from './empty-salt-key-list.ts';
-import { checkUnresponsiveStream, type HealthEvidence, type HealthSources } from './evidence.ts';
-import { expiredTokenUseCheck } from './expired-tokens.ts';
+import type { HealthCheck } from './check.ts';
+import { approversCheck, emergenciesCheck } from './checks/approvals.ts';
+import { auditRetentionCheck } from './checks/audit-retention.ts';
+import { backupAgeCheck } from './checks/backup.ts';
+import { bridgeCheck } from './checks/bridge.ts';
+import { bridgeKeysCheck } from './checks/bridge-keys.ts';
+import { dateJumpCheck } from './checks/date-jumps.ts';
+import { disksCheck, storeDiskCheck, unreadablePathsCheck } from './checks/disks.ts';
+import { emptySaltKeyListCheck } from './checks/empty-salt-key-list.ts';
+import { expiredTokenUseCheck } from './checks/expired-tokens.ts';
+import { flowsCheck } from './checks/flows.ts';
+import { generatedValuesCheck } from './checks/generated.ts';
 import {
-  checkFailedEventHooks,
-  checkFailedHooks,
-  checkLastGeneration,
-  checkSkippedHooks,
-} from './hook-problems.ts';
-import { ignoredPillarRefreshesCheck } from './ignored-refreshes.ts';
-import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';
-import { limitUsageCheck } from './limits.ts';
-import { checkLockedOutMasters } from './locked-out-masters.ts';
-import { checkMasterFaults } from './master-faults.ts';
-import { checkMissingMasterReports } from './master-reports.ts';
+  failedEventHooksCheck,
+  failedHooksCheck,
+  lastGenerationCheck,
+  skippedHooksCheck,
+} from './checks/hook-problems.ts';
+import { ignoredPillarRefreshesCheck } from './checks/ignored-refreshes.ts';
+import { inboxesCheck } from './checks/inboxes.ts';
+import { issuersCheck } from './checks/issuers.ts';
+import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
+import { limitUsageCheck } from './checks/limits.ts';
+import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
+import { lostFilesCheck } from './checks/lost-files.ts';
+import { masterFaultsCheck } from './checks/master-faults.ts';
+import { masterReportsCheck } from './checks/master-reports.ts';
+import { redisMembersCheck, storeMembersCheck } from './checks/members.ts';
 import {
-  checkFailedMinions,
-  checkRejectedMinionPolicies,
-  checkUnknownMinionStates,
-} from './minion-problems.ts';
-import { missingAuditFilesCheck } from './missing-audit-files.ts';
-import { refusedUnregisteredMinionsCheck } from './refused-minions.ts';
-import { rekeyedMinionsCheck } from './rekeyed-minions.ts';
-import { checkSilentMasters } from './silent-masters.ts';
-import { subscriberBacklogCheck } from './subscriber-backlog.ts';
-import { checkMasterTokenExpiry, checkTokenExpiry } from './token-expiry.ts';
-import { incompletelyExportedMinionsCheck } from './unplaced-minions.ts';
+  failedMinionsCheck,
+  rejectedPoliciesCheck,
+  unknownMinionStatesCheck,
+} from './checks/minion-problems.ts';
+import { missingAuditFilesCheck } from './checks/missing-audit-files.ts';
+import { outboxCheck } from './checks/outbox.ts';
+import { ownCertificatesCheck } from './checks/own-certificates.ts';
+import {
+  clockSkewCheck,
+  minimumInstancesCheck,
+  missingVitalsCheck,
+  readinessCheck,
+} from './checks/processes.ts';
+import { brokenReferencesCheck } from './checks/references.ts';
+import { refusedUnregisteredMinionsCheck } from './checks/refused-minions.ts';
+import { rekeyedMinionsCheck } from './checks/rekeyed-minions.ts';
+import { eventsRoleCheck } from './checks/roles.ts';
+import { rootKeyCheck } from './checks/root-key.ts';
+import { tlsRotationsCheck } from './checks/rotation.ts';
+import { saltBoxListenersCheck, saltBoxRedisCheck } from './checks/salt-box.ts';
+import { multipleLeadersCheck, unresponsiveServicesCheck } from './checks/services.ts';
+import { silentMastersCheck } from './checks/silent-masters.ts';
+import {
+  absentReadersCheck,
+  provisionedStreamsCheck,
+  stalledStreamsCheck,
+  streamReplicasCheck,
+  streamUsageCheck,
+  unresponsiveStreamCheck,
+} from './checks/streams.ts';
+import { subscriberBacklogCheck } from './checks/subscriber-backlog.ts';
+import { masterTokenExpiryCheck, tokenExpiryCheck } from './checks/token-expiry.ts';
+import { incompletelyExportedMinionsCheck } from './checks/unplaced-minions.ts';
+import type { BusEvidence } from './evidence.ts';
 
-const trackReferences = ({ store, references }: HealthSources) =>
-  createBrokenReferenceCheck(store, references);
+const PROCESS_CHECKS = [
+  // This comes first, because the advice for other problems may be to restart.
+  lostFilesCheck,
+  unresponsiveServicesCheck,
+  multipleLeadersCheck,
+  minimumInstancesCheck,
+  missingVitalsCheck,
+  readinessCheck,
+  clockSkewCheck,
+  storeMembersCheck,
+  redisMembersCheck,
+];
 
 /** Every health check. Problems of the same urgency are reported in this order. */
-export const ALL_CHECKS: readonly RunnableHealthCheck<HealthEvidence>[] = [
+export const ALL_CHECKS: readonly HealthCheck[] = [
   ...PROCESS_CHECKS,
   dateJumpCheck,
-  { name: 'service', part: 'redis', run: ({ vitals, pinged }) => checkBridge(vitals, pinged) },
-  { name: 'service', part: 'pillar-merger', run: ({ vitals }) => checkSaltBoxRedisFailures(vitals) },
-  { name: 'salt_box', part: 'pillar-merger', run: ({ vitals }) => checkExtraSaltBoxListeners(vitals) },
-  { name: 'root_key', part: 'crypto-kms', run: ({ vitals }) => checkRootKey(vitals) },
-  { name: 'merges', part: 'masters', run: ({ vitals }) => checkLegacyMergeFailures(vitals) },
-  { name: 'bridge_key', part: 'masters', run: ({ vitals }) => checkOutdatedBridgeKeys(vitals) },
-  { name: 'issuer', part: 'pillar-api', run: ({ vitals }) => checkIssuers(vitals) },
-  { name: 'failed_events', part: 'hook-runner', run: ({ vitals }) => checkFailedEventHooks(vitals) },
-  { name: 'skipped_hook', part: 'hook-runner', run: ({ vitals }) => checkSkippedHooks(vitals) },
-  { name: 'disk', run: ({ vitals }) => checkDisks(vitals) },
-  { name: 'unknown', run: ({ vitals }) => checkUnreadablePaths(vitals) },
+  bridgeCheck,
+  saltBoxRedisCheck,
+  saltBoxListenersCheck,
+  rootKeyCheck,
+  legacyMergeFailuresCheck,
+  bridgeKeysCheck,
+  issuersCheck,
+  failedEventHooksCheck,
+  skippedHooksCheck,
+  disksCheck,
+  unreadablePathsCheck,
   missingAuditFilesCheck,
-  { name: 'own_certificate', run: ({ vitals, notes }) => checkOwnCertificates([...vitals, notes]) },
-  { name: 'backup', run: ({ notes }) => checkBackupAge(notes.lastBackup) },
-  STREAM_CHECKS.provisioned,
-  STREAM_CHECKS.storing,
-  { name: 'stream', part: 'nats', run: ({ streams, unhandled }) => checkStreamUsage(streams, unhandled) },
-  STREAM_CHECKS.copies,
-  STREAM_CHECKS.flows,
-  { name: 'service', part: 'nats', run: checkUnresponsiveStream },
-  {
-    name: 'reader',
-    run: (evidence) =>
-      checkAbsentReaders(evidence.consumers, evidence.silent, evidence.notes.placement, evidence.lostHosts),
-  },
-  { name: 'rotation', part: 'tls-rotator', run: checkTlsRotations },
-  { name: 'hook', part: 'hook-runner', run: ({ hooks }) => hooks && checkFailedHooks(hooks) },
-  { name: 'generation', part: 'hook-runner', run: ({ hooks }) => hooks && checkLastGeneration(hooks) },
-  { name: 'token', needs: ['store'], run: checkTokenExpiry },
+  ownCertificatesCheck,
+  backupAgeCheck,
+  provisionedStreamsCheck,
+  stalledStreamsCheck,
+  streamUsageCheck,
+  streamReplicasCheck,
+  flowsCheck,
+  unresponsiveStreamCheck,
+  absentReadersCheck,
+  tlsRotationsCheck,
+  failedHooksCheck,
+  lastGenerationCheck,
+  tokenExpiryCheck,
   expiredTokenUseCheck,
-  { name: 'master_token', part: 'masters', needs: ['store'], run: checkMasterTokenExpiry },
-  { name: 'disk', part: 'store', needs: ['store'], run: checkStoreDisk },
-  { name: 'outbox', part: 'pillar-api', run: checkOutbox },
-  { name: 'references', needs: ['store'], run: ({ getOrCreate }) => getOrCreate(trackReferences)() },
-  { name: 'rejected', part: 'hook-runner', run: ({ fleet }) => fleet && checkRejectedMinionPolicies(fleet) },
-  { name: 'failed_minions', part: 'masters', run: ({ fleet }) => fleet && checkFailedMinions(fleet) },
+  masterTokenExpiryCheck,
+  storeDiskCheck,
+  outboxCheck,
+  brokenReferencesCheck,
+  rejectedPoliciesCheck,
+  failedMinionsCheck,
   refusedUnregisteredMinionsCheck,
-  { name: 'minion_states', run: ({ fleet }) => checkUnknownMinionStates(fleet?.gap) },
-  { name: 'silent_master', part: 'masters', run: checkSilentMasters },
-  { name: 'locked_out', part: 'masters', run: checkLockedOutMasters },
-  { name: 'master_fault', part: 'masters', run: checkMasterFaults },
-  { name: 'master_reports', part: 'masters', run: checkMissingMasterReports },
+  unknownMinionStatesCheck,
+  silentMastersCheck,
+  lockedOutMastersCheck,
+  masterFaultsCheck,
+  masterReportsCheck,
   emptySaltKeyListCheck,
   ignoredPillarRefreshesCheck,
   rekeyedMinionsCheck,
-  { name: 'emergency', needs: ['store'], run: (evidence) => evidence.findEmergencies() },
-  { name: 'approvers', needs: ['store'], run: (evidence) => evidence.findStuckProtections() },
-  { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
-  { name: 'service', part: 'pillar-api', run: checkMissingEventsRole },
+  emergenciesCheck,
+  approversCheck,
+  inboxesCheck,
+  eventsRoleCheck,
   subscriberBacklogCheck,
   limitUsageCheck,
   auditRetentionCheck,
-  { name: 'generated', run: checkGeneratedValues },
+  generatedValuesCheck,
   incompletelyExportedMinionsCheck,
+];
+
+/** The checks that `status` runs on its own when pillar-api gives no report. */
+export const BUS_CHECKS: readonly HealthCheck<BusEvidence>[] = [
+  ...PROCESS_CHECKS,
+  provisionedStreamsCheck,
+  stalledStreamsCheck,
+  flowsCheck,
+  streamReplicasCheck,
 ];

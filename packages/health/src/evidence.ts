@@ -1,23 +1,26 @@
-// The checks that need only NATS. `status` runs them too, when pillar-api gives no report.
-import type { EvidenceSource } from '@colonnade/contracts';
-import type { BusSnapshot } from '../inspect.ts';
-import { checkFlows, type ReaderBacklogAge } from './check-flows.ts';
-import { checkLostFiles } from './check-lost-files.ts';
-import { checkFailingDatabaseMembers } from './check-members.ts';
-import {
-  checkHostClockSkew,
-  checkMinimumInstances,
-  checkMissingVitals,
-  checkReadiness,
-} from './check-processes.ts';
-import { checkMultipleHookRunnerLeaders, checkUnresponsiveServices } from './check-services.ts';
-import { checkStalledStreams, checkStreamsProvisioned, checkUnreachableReplicas } from './check-streams.ts';
-import type { RunnableHealthCheck } from './run-checks.ts';
+import type { BusSnapshot, ConsumerLag, StreamStatus } from '@colonnade/bus';
+import type {
+  HealthReport,
+  HookFolder,
+  hooksListGenerations,
+  tlsStatus,
+  Vitals,
+  zHookRunView,
+} from '@colonnade/contracts';
+import type {
+  ApiTokenRecord,
+  EstateStore,
+  EvidenceReportRow,
+  MinionStateFilter,
+  MinionStateRow,
+  OutsideServiceRecord,
+} from '@colonnade/estate-store';
+import type { z } from 'zod';
+import type { EvidenceSource } from './evidence-sources.ts';
+import type { HealthFinding } from './findings.ts';
 
-export { type RunnableHealthCheck, runHealthChecks } from './run-checks.ts';
-export type { BusSnapshot };
-
-type BusEvidence = BusSnapshot & {
+/** What NATS alone can tell. */
+export type BusEvidence = BusSnapshot & {
   missing: readonly EvidenceSource[];
   pinged: readonly string[];
   silent: readonly string[];
@@ -25,50 +28,105 @@ type BusEvidence = BusSnapshot & {
   lostHosts?: readonly string[];
 };
 
-export const PROCESS_CHECKS: readonly RunnableHealthCheck<BusEvidence>[] = [
-  // This comes first, because the advice for other problems may be to restart.
-  { name: 'restart', run: ({ vitals }) => checkLostFiles(vitals) },
-  {
-    name: 'service',
-    run: (evidence) =>
-      checkUnresponsiveServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
-  },
-  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => checkMultipleHookRunnerLeaders(vitals) },
-  { name: 'instances', run: (evidence) => checkMinimumInstances(evidence, evidence.notes.minimums) },
-  { name: 'unknown', run: checkMissingVitals },
-  { name: 'ready', run: ({ vitals }) => checkReadiness(vitals) },
-  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => checkHostClockSkew(vitals, vitalsWindowMs) },
-  {
-    name: 'member',
-    part: 'store',
-    run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-api')),
-  },
-  {
-    name: 'member',
-    part: 'redis',
-    run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-merger')),
-  },
-];
+/** What pillar-api collects. Evidence that could not be read is empty or undefined. */
+export type HealthEvidence = BusEvidence &
+  HealthQueries & {
+    store: EstateStore;
+    config: {
+      exchangeUrl?: string | undefined;
+      outboxMaxAgeMs: number;
+      masterSilenceS: number;
+      minionsPerMaster: number;
+    };
+    outbox: readonly { timeMs: number }[] | undefined;
+    fleet: FleetEvidence | undefined;
+    hooks: HookEvidence | undefined;
+    tls: z.output<typeof tlsStatus.response> | undefined;
+    subscribers: { findings: HealthFinding[]; positions: ReaderPosition[] } | undefined;
+    unhandled: ServiceEventBacklog | undefined;
+    generator: { getLastPass(): Vitals['generated'] };
+    findEmergencies(): Promise<EmergencyChange[]>;
+    findStuckProtections(): Promise<StuckProtection[]>;
+  };
 
-export const STREAM_CHECKS = {
-  provisioned: {
-    name: 'provisioned',
-    part: 'nats',
-    needs: ['streams'],
-    run: ({ streams, consumers }) => checkStreamsProvisioned(streams, consumers),
-  },
-  storing: {
-    name: 'storing',
-    part: 'nats',
-    run: ({ streams, vitals }) => checkStalledStreams(streams, vitals),
-  },
-  flows: { name: 'failing', run: ({ vitals, backlogs }) => checkFlows(vitals, backlogs) },
-  copies: {
-    name: 'copies',
-    part: 'nats',
-    run: (evidence) => checkUnreachableReplicas('NATS server', evidence.streams, evidence.lostHosts),
-  },
-} satisfies Record<string, RunnableHealthCheck<BusEvidence>>;
+/** Calls that need pillar-api's own logic. One that throws fails only the check that made it. */
+export type HealthQueries = {
+  readTokenExpiries(): Promise<{ id: string; atMs: number }[]>;
+  findTokensUsedAfterExpiry(): Promise<ApiTokenRecord[]>;
+  countSignIns(): Promise<number>;
+  readValidCredentials(ids: readonly string[]): Promise<{ id: string; usedAtMs?: number | undefined }[]>;
+  recordMasterTokenUse(use: { master: string; id: string; expiresAtMs: number; usedAtMs: number }): void;
+  iterateServices(): AsyncIterable<OutsideServiceRecord>;
+  findBrokenReferences(): Promise<HealthFinding[]>;
+  findLostRefreshes(query: {
+    incarnation: string;
+    master: string;
+    beforeMs: number;
+  }): Promise<{ rows: readonly MinionStateRow[] }>;
+  findUnplacedMinions(): Promise<{ warnings?: string[] }>;
+  findStoppedMinions(): Promise<ExportStoppedMinion[]>;
+  /** Estimates the size of the events that are kept for a subscriber with these patterns. */
+  estimateKeptBytes(stream: StreamStatus, afterSeq: number, patterns: readonly string[]): Promise<number>;
+};
 
-const listServiceVitals = ({ vitals }: BusEvidence, service: string) =>
-  vitals.filter((report) => report.service === service);
+export type FleetEvidence = {
+  nowMs: number;
+  incarnation: string;
+  tick: number;
+  masters: readonly string[];
+  /** The masters that neither report nor receive pillars. */
+  silentMasters: readonly string[];
+  /** The number of each master's minions. */
+  sizes: ReadonlyMap<string, number>;
+  /** In the order of `masters`. */
+  reports: readonly (EvidenceReportRow | undefined)[];
+  counts: NonNullable<HealthReport['minions']>;
+  gap: UnknownStatesReason | undefined;
+  canMergersReport: boolean;
+  sample(filter: MinionStateFilter): Promise<MinionSample>;
+};
+
+/** How many minions are affected, and the first few of them. */
+export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
+
+/**
+ * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
+ * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
+ * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
+ * configuration or MongoDB's role is still that of an earlier release.
+ */
+export type UnknownStatesReason =
+  | { kind: 'older'; services: readonly string[] }
+  | { kind: 'absent' | 'failed' | 'nats' | 'role' }
+  | { kind: 'overdue' | 'unreported'; forMs: number };
+
+/** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
+export type ExportStoppedMinion = { minion: string; reason: string; isPartial: boolean };
+
+/** Dates a reader's oldest unhandled message. */
+export type ReaderBacklogAge = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
+
+/** The slowest reader's backlog of service events, which is the only space that cannot be freed. */
+export type ServiceEventBacklog = { reader: string; bytes: number };
+
+/** A reader's position in the service event stream. */
+export type ReaderPosition = {
+  reader: string;
+  handledUntil(): number;
+  subscriber?: { service: string; wants: { events: readonly string[] } };
+};
+
+export type HookRun = z.output<typeof zHookRunView>;
+export type HookEvidence = {
+  events: readonly HookFolder[];
+  histories: readonly { runs: readonly HookRun[] }[];
+  last: z.output<typeof hooksListGenerations.response>['generations'][number] | undefined;
+};
+
+export type EmergencyChange = {
+  id: string;
+  author: string;
+  reason: string | undefined;
+  protections: string[];
+};
+export type StuckProtection = { id: string; approvals: number; usable: number; requiresSignIn: boolean };

@@ -1,10 +1,8 @@
-import type { HealthFinding } from '@colonnade/contracts';
+import type { HealthFinding } from '@colonnade/health';
 import type { Metrics } from '@colonnade/service-kit';
 
 /** @returns a function that replaces the health metrics with the latest findings */
-export function createHealthTelemetry(
-  metrics: Metrics,
-): (findings: readonly HealthFinding<string>[]) => void {
+export function createHealthTelemetry(metrics: Metrics): (findings: readonly HealthFinding[]) => void {
   const labels = ['check', 'about'] as const;
   const problems = metrics.gauge(
     'health_problem',
@@ -27,11 +25,11 @@ export function createHealthTelemetry(
     examinations.inc();
     for (const gauge of [problems, warnings, usedRatios, expiries]) gauge.reset();
     // API tokens get no expiry series here: there are too many, and `api_token_expiry_seconds` covers them.
-    for (const { check, about, used, endsAtMs, problem, warning, wasProblem } of findings) {
+    for (const { check, about, usedShare, expiresAtMs, problem, warning, wasProblem } of findings) {
       if (problem || wasProblem) problems.set({ check, about }, problem?.urgency === 'now' ? 2 : 1);
       else if (warning) warnings.set({ check, about }, 1);
-      if (used !== undefined) usedRatios.set({ check, about }, used);
-      if (endsAtMs !== undefined && check !== 'token') expiries.set({ check, about }, endsAtMs / 1000);
+      if (usedShare !== undefined) usedRatios.set({ check, about }, usedShare);
+      if (expiresAtMs !== undefined && check !== 'token') expiries.set({ check, about }, expiresAtMs / 1000);
     }
   };
 }

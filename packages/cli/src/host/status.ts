@@ -1,21 +1,24 @@
 import { type ApiClientResponse, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, Inspector, ServiceInstance, StreamStatus } from '@colonnade/bus';
-import { computeBacklogAges } from '@colonnade/bus/check-flows';
-import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
-import { PROCESS_CHECKS, runHealthChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
 import {
-  buildMissingEvidenceFinding,
   ColonnadeError,
   describeHealthProblem,
-  type EvidenceSource,
   type HealthProblem,
   type HealthReport,
-  listHealthProblems,
   OPTIONAL_SERVICES,
   RESTART_NATS_ADVICE,
   SERVICES,
   toColonnadeError,
 } from '@colonnade/contracts';
+import {
+  BUS_CHECKS,
+  buildMissingEvidenceFinding,
+  computeBacklogAges,
+  type EvidenceSource,
+  findUnresponsiveServices,
+  listHealthProblems,
+  runHealthChecks,
+} from '@colonnade/health';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -133,7 +136,7 @@ export async function findHealthProblems(
     silent,
     backlogs: computeBacklogAges(streams, consumers),
   };
-  const findings = await runHealthChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], evidence);
+  const findings = await runHealthChecks(BUS_CHECKS, evidence);
   warn(findings.flatMap(({ warning }) => warning ?? []));
   return listHealthProblems([...findings, buildUnreportedFinding(storageFailure, ...missing)]);
 }

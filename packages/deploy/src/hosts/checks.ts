@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { HEALTH_CHECKS } from '@colonnade/contracts';
+import { CLOCK_PROBLEM, DISK_PROBLEM } from '@colonnade/health';
 import type { DoctorFinding } from '../doctor-finding.ts';
 import { getStateDir, type Installation, type Instance, listPartsOnHost } from '../installation.ts';
 import { getConfigDir, type Part } from '../parts.ts';
@@ -22,7 +22,7 @@ export async function checkClock(site: Installation, host: string): Promise<stri
   const hostTimeMs = Number(String(await readNext())) * 1000;
   const skewMs = Math.max(0, requestedAtMs - (hostTimeMs + 1000), hostTimeMs - Date.now());
   await ended;
-  if (skewMs <= HEALTH_CHECKS.clock.limits.skewMs) return 'agrees with this machine';
+  if (skewMs <= CLOCK_PROBLEM.limits.skewMs) return 'agrees with this machine';
   throw new Error(
     `the clock differs from this machine's by ${Math.round(skewMs / 1000)} s: tokens and grants need NTP on every host`,
   );
@@ -33,7 +33,7 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
   const fullest = await findFullestDir(site, host, listPartsOnHost(site, host));
   if (fullest === undefined) throw new Error('nothing is installed: run "colonnade deploy apply"');
   const gib = fullest.freeBytes / 2 ** 30;
-  if (fullest.freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
+  if (fullest.freeBytes >= DISK_PROBLEM.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
   throw new Error(`only ${gib.toFixed(1)} GiB free for ${fullest.dir}`);
 }
 

@@ -1,8 +1,7 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { formatQuantity, type Vitals } from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
 
-export const auditRetentionCheck: RunnableHealthCheck<HealthEvidence> = {
+export const auditRetentionCheck: HealthCheck = {
   name: 'audit_retention',
   part: 'audit-sink',
   warnsWhen: 'the audit log grows so fast that `AUDIT_LOG_MAXBACKUP` deletes files before `AUDIT_LOG_MAXAGE`',

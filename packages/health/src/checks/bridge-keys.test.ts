@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BridgeKeyUse } from '@colonnade/contracts';
-import { checkOutdatedBridgeKeys } from './check-bridge-keys.ts';
+import { checkOutdatedBridgeKeys } from './bridge-keys.ts';
 
 /** The vitals of a merger that has seen one request. */
 const buildVitals = (

@@ -1,9 +1,22 @@
-import {
-  type BridgeKeyUse,
-  describeOutdatedKey,
-  type HealthFinding,
-  type Vitals,
-} from '@colonnade/contracts';
+import { type BridgeKeyUse, describeOutdatedKey, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+
+const BRIDGE_KEY_PROBLEM = {
+  name: 'bridge_key',
+  kind: 'service',
+  needs: ['vitals'],
+  when: "a master uses an [old bridge key](../salt/sealed-bridge.md#rotate-the-key). This is urgent if a merger doesn't have the key, because the master then gets no pillars",
+  alert: 'BridgeKeyIsOutdated',
+  summary: 'Master @ uses an old or unknown bridge key.',
+} as const satisfies ProblemDefinition;
+
+export const bridgeKeysCheck: HealthCheck = {
+  name: 'bridge_key',
+  part: 'masters',
+  defines: [BRIDGE_KEY_PROBLEM],
+  run: ({ vitals }) => checkOutdatedBridgeKeys(vitals),
+};
 
 type Mergers = readonly Pick<Vitals, 'bridge_keys'>[];
 
@@ -30,7 +43,7 @@ export function checkOutdatedBridgeKeys(vitals: Mergers): HealthFinding[] {
   return outdated
     .filter(({ master }, index) => outdated[index - 1]?.master !== master)
     .map((use) => ({
-      check: 'bridge_key',
+      check: BRIDGE_KEY_PROBLEM.name,
       about: use.master,
       problem: { urgency: use.state === 'unknown' ? 'now' : 'soon', ...describeOutdatedKey(use) },
     }));

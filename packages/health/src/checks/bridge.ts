@@ -1,4 +1,12 @@
-import type { HealthFinding, Vitals } from '@colonnade/contracts';
+import type { Vitals } from '@colonnade/contracts';
+import type { HealthCheck } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+
+export const bridgeCheck: HealthCheck = {
+  name: 'service',
+  part: 'redis',
+  run: ({ vitals, pinged }) => checkBridge(vitals, pinged),
+};
 
 const ADVICE = 'Check that Redis is running, and look at the log and the REDIS settings of pillar-merger.';
 const OUT_OF_MEMORY =

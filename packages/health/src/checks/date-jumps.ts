@@ -1,11 +1,10 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { type DateJump, formatQuantity } from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** This is only a warning, because a host that was switched off or suspended looks the same. */
-export const dateJumpCheck: RunnableHealthCheck<HealthEvidence> = {
+export const dateJumpCheck: HealthCheck = {
   name: 'date',
   warnsWhen:
     "a host's [date has jumped](../operate/outages.md#when-the-date-is-wrong), so nothing is deleted by age for a day",

@@ -1,11 +1,35 @@
-import {
-  buildMissingEvidenceFinding,
-  HEALTH_CHECKS,
-  type HealthFinding,
-  type PartName,
-  type Vitals,
-} from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { PartName, Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import { buildMissingEvidenceFinding, type HealthFinding } from '../findings.ts';
+
+export const DISK_PROBLEM = {
+  name: 'disk',
+  kind: 'service',
+  needs: ['vitals', 'store'],
+  limits: { usedShare: 0.7, freeBytes: 2 * 1024 ** 3 },
+  when: "the disk used by the SQLite store, MongoDB's primary, the audit log, crypto-kms or hook-runner is {usedShare} full and has less than {freeBytes} free",
+  alert: 'DiskFills',
+  summary: 'The disk used by @ is nearly full.',
+} as const satisfies ProblemDefinition;
+
+export const disksCheck: HealthCheck = {
+  name: 'disk',
+  defines: [DISK_PROBLEM],
+  run: ({ vitals }) => checkDisks(vitals),
+};
+
+export const unreadablePathsCheck: HealthCheck = {
+  name: 'unknown',
+  run: ({ vitals }) => checkUnreadablePaths(vitals),
+};
+
+export const storeDiskCheck: HealthCheck = {
+  name: 'disk',
+  part: 'store',
+  skipWithout: ['store'],
+  run: checkStoreDisk,
+};
 
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;
@@ -22,7 +46,7 @@ export function checkDisks(vitals: readonly Vitals[]): HealthFinding[] {
   return [...new Map(findings.map((finding) => [finding.about, finding])).values()];
 }
 
-export async function checkStoreDisk({ store }: HealthEvidence): Promise<HealthFinding[]> {
+async function checkStoreDisk({ store }: HealthEvidence): Promise<HealthFinding[]> {
   const disk = await store.readDiskSpace?.();
   return disk ? [checkDisk('MongoDB', "the primary's dbPath", disk)] : [];
 }
@@ -32,19 +56,19 @@ export async function checkStoreDisk({ store }: HealthEvidence): Promise<HealthF
  * very large or very small disks.
  */
 function checkDisk(about: string, folder: string, { freeBytes, totalBytes }: DiskSpace): HealthFinding {
-  const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
-  if (used < HEALTH_CHECKS.disk.limits.usedShare || freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes)
-    return { check: 'disk', about, used };
+  const usedShare = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
+  if (usedShare < DISK_PROBLEM.limits.usedShare || freeBytes >= DISK_PROBLEM.limits.freeBytes)
+    return { check: DISK_PROBLEM.name, about, usedShare };
   const problem = {
     urgency: freeBytes < FULL_BYTES ? 'now' : 'soon',
     title: `The disk of ${about} has ${Math.floor(freeBytes / MIB)} MiB free`,
     detail: `Free up space on the file system of ${folder}, or enlarge it.`,
   } as const;
-  return { check: 'disk', about, used, problem };
+  return { check: DISK_PROBLEM.name, about, usedShare, problem };
 }
 
 /** Reports the folders and certificate files that a process could not examine. */
-export function checkUnreadablePaths(
+function checkUnreadablePaths(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'unreadable'>[],
 ): HealthFinding[] {
   return vitals.flatMap(({ service, host, unreadable = [] }) =>

@@ -1,8 +1,7 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { parseMasterHosts } from '@colonnade/estate-store';
-import type { HealthEvidence } from './evidence.ts';
+import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
+import type { HealthCheck } from '../check.ts';
 
-export const emptySaltKeyListCheck: RunnableHealthCheck<HealthEvidence> = {
+export const emptySaltKeyListCheck: HealthCheck = {
   name: 'salt_keys',
   part: 'masters',
   warnsWhen: "a master whose minions have received pillars has no accepted Salt keys, or can't read them",

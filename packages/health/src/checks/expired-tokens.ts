@@ -1,21 +1,28 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
-import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS, toIsoTime } from '../time.ts';
 
-export const expiredTokenUseCheck: RunnableHealthCheck<HealthEvidence> = {
+const EXPIRED_TOKEN_PROBLEM = {
   name: 'expired_token',
+  kind: 'token',
   needs: ['store'],
-  run: async ({ store }) => (await store.listTokens()).filter(isUsedAfterExpiry).map(toFinding),
+  limits: { pastMs: DAY_MS },
+  when: "an expired API token was presented within {pastMs}, and hasn't been deleted. Sign-ins don't count",
+  alert: 'ExpiredTokenIsInUse',
+  summary: 'The token @ has expired, but is still in use.',
+} as const satisfies ProblemDefinition;
+
+export const expiredTokenUseCheck: HealthCheck = {
+  name: 'expired_token',
+  defines: [EXPIRED_TOKEN_PROBLEM],
+  skipWithout: ['store'],
+  run: async ({ findTokensUsedAfterExpiry }) =>
+    (await findTokensUsedAfterExpiry()).filter(isRecentlyUsed).map(toFinding),
 };
 
-function isUsedAfterExpiry(token: ApiTokenRecord): boolean {
-  const { lastUsedAtMs = 0 } = token;
-  if (isSignIn(token) || isForceExpired(token) || isTokenLive(token, Math.min(lastUsedAtMs, Date.now())))
-    return false;
-  return Date.now() - lastUsedAtMs < HEALTH_CHECKS.expired_token.limits.pastMs;
+function isRecentlyUsed({ lastUsedAtMs = 0 }: ApiTokenRecord): boolean {
+  return Date.now() - lastUsedAtMs < EXPIRED_TOKEN_PROBLEM.limits.pastMs;
 }
 
 function toFinding({ id, sub, inventoriesOf: master, lastUsedAtMs = 0 }: ApiTokenRecord): HealthFinding {
@@ -26,7 +33,7 @@ function toFinding({ id, sub, inventoriesOf: master, lastUsedAtMs = 0 }: ApiToke
       : `New minions of the master ${master}, and those whose grains change, get no pillar. Replace its inventory_token_file`;
   const detail = `It was last refused at ${toIsoTime(lastUsedAtMs)}. ${advice} with "colonnade token create", then run "colonnade token delete ${id}".`;
   return {
-    check: 'expired_token',
+    check: EXPIRED_TOKEN_PROBLEM.name,
     about: id,
     permission: 'token:read',
     problem: { urgency: 'now', title, detail },

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FlowState, HealthFinding } from '@colonnade/contracts';
-import { checkFlowStates, checkFlows, computeBacklogAges } from './check-flows.ts';
+import type { FlowState } from '@colonnade/contracts';
+import type { HealthFinding } from '../findings.ts';
+import { checkFlowStates, checkFlows, computeBacklogAges } from './flows.ts';
 
 const MINUTE_MS = 60_000;
 const formatFindings = (findings: readonly HealthFinding[]) =>

@@ -1,24 +1,56 @@
+import type { ConsumerLag, StreamStatus } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
-  demoteToWarning,
   FLOWS,
   type FlowDefinition,
   type FlowProblemKind,
   type FlowState,
   formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
   type PartName,
   type Vitals,
 } from '@colonnade/contracts';
-import type { ConsumerLag, StreamStatus } from '../inspect.ts';
-import { getInstallationPartForReader } from './check-streams.ts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { BusEvidence, ReaderBacklogAge } from '../evidence.ts';
+import { demoteToWarning, type HealthFinding } from '../findings.ts';
+import { getInstallationPartForReader } from './streams.ts';
+
+const FAILING_PROBLEM = {
+  name: 'failing',
+  kind: 'service',
+  needs: ['vitals'],
+  limits: { failures: 3, spanMs: 20_000 },
+  when: "something has failed at least {failures} times over {spanMs} or more: a master's merges, HTTP requests with a 5xx response, writes to the store, a reader, an audit backend, a background job, or reloading a file such as a policy or a certificate. The problem shows the last error. It ends 20 to 50 seconds after the last failure, or when retried work succeeds. Requests that are rightly refused don't count",
+  alert: 'WorkKeepsFailing',
+  summary: 'Work keeps failing: @.',
+} as const satisfies ProblemDefinition;
+
+const WAITING_PROBLEM = {
+  name: 'waiting',
+  kind: 'stream',
+  needs: ['vitals', 'exchange'],
+  limits: { ageMs: 300_000 },
+  when: "a queue's oldest item has waited more than {ageMs}. Changes may wait an hour for a generation, and events may wait three days in a subscriber's inbox. A hook that runs for a minute past its warning timeout raises the alert too, but is listed under `warnings`",
+  alert: 'QueueIsStuck',
+  summary: 'Items have waited too long: @.',
+} as const satisfies ProblemDefinition;
+
+const DROPPING_PROBLEM = {
+  name: 'dropping',
+  kind: 'stream',
+  needs: ['vitals'],
+  when: 'something was lost in the past hour, such as a plain NATS publish, a refresh or an audit record. Only audit records are urgent. Each process counts until an hour passes without a loss, or until it restarts',
+  alert: 'ItemsWereDropped',
+  summary: 'Items were dropped: @.',
+} as const satisfies ProblemDefinition;
+
+export const flowsCheck: HealthCheck<BusEvidence> = {
+  name: 'failing',
+  defines: [FAILING_PROBLEM, WAITING_PROBLEM, DROPPING_PROBLEM],
+  run: ({ vitals, backlogs }) => checkFlows(vitals, backlogs),
+};
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
 type ObservedFlow = FlowState & { service?: string; host?: string };
-
-/** Dates a reader's oldest unhandled message. */
-export type ReaderBacklogAge = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
 
 const DEFINITIONS: Readonly<Record<string, FlowDefinition>> = FLOWS;
 const MAX_LISTED_NAMES = 5;
@@ -60,7 +92,7 @@ export function checkFlowStates(states: readonly ObservedFlow[]): HealthFinding[
 }
 
 function checkFailing(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
-  const { failures: minFailures, spanMs } = HEALTH_CHECKS.failing.limits;
+  const { failures: minFailures, spanMs } = FAILING_PROBLEM.limits;
   const failing = group.filter(
     ({ failures }) => failures && failures.count >= minFailures && failures.span_ms >= spanMs,
   );
@@ -70,7 +102,7 @@ function checkFailing(about: string, group: readonly ObservedFlow[]): HealthFind
 function checkWaiting(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
   const waiting = group.filter(
     ({ name, waiting_ms = 0 }) =>
-      waiting_ms > (getFlowDefinition(name).waitMs ?? HEALTH_CHECKS.waiting.limits.ageMs),
+      waiting_ms > (getFlowDefinition(name).waitMs ?? WAITING_PROBLEM.limits.ageMs),
   );
   const minutes = Math.floor(Math.max(...waiting.map(({ waiting_ms = 0 }) => waiting_ms)) / 60_000);
   const age =

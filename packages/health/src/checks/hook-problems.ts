@@ -1,69 +1,97 @@
-import type { Bus } from '@colonnade/bus';
-import {
-  type CallContext,
-  clipText,
-  demoteToWarning,
-  formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
-  type HookFolder,
-  hooksHistory,
-  hooksList,
-  hooksListGenerations,
-  LIMITS,
-  pluralize,
-  toColonnadeError,
-  VETO_EVENTS,
-  type Vitals,
-  type zHookRunView,
-} from '@colonnade/contracts';
-import type { z } from 'zod';
+import { clipText, formatQuantity, type HookFolder, pluralize, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HookEvidence, HookRun } from '../evidence.ts';
+import { demoteToWarning, type HealthFinding } from '../findings.ts';
+import { DAY_MS } from '../time.ts';
 
-type Run = z.output<typeof zHookRunView>;
-type HookEvidence = Awaited<ReturnType<typeof fetchHookHealthEvidence>>;
+/** A labeled counter does not exist until its first event, which `increase()` alone would miss. */
+const buildIncreaseExpr = (counter: string) =>
+  `increase(${counter}[15m]) > 0 or (${counter} > 0 unless ${counter} offset 15m)`;
+
+const FAILED_EVENTS_PROBLEM = {
+  name: 'failed_events',
+  kind: 'hook',
+  needs: ['hook-runner'],
+  when: "the hooks for a service's event failed, and no retry has succeeded. An abandoned event is reported for `HOOKS_HISTORY_DAYS`",
+  alert: 'EventHooksFail',
+  summary: 'Hooks failed for some events (status: @).',
+} as const satisfies ProblemDefinition;
+
+export const failedEventHooksCheck: HealthCheck = {
+  name: 'failed_events',
+  part: 'hook-runner',
+  defines: [FAILED_EVENTS_PROBLEM],
+  run: ({ vitals }) => checkFailedEventHooks(vitals),
+};
+
+const SKIPPED_HOOK_PROBLEM = {
+  name: 'skipped_hook',
+  kind: 'hook',
+  needs: ['vitals'],
+  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
+  alert: 'HookIsSkipped',
+  summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
+} as const satisfies ProblemDefinition;
+
+export const skippedHooksCheck: HealthCheck = {
+  name: 'skipped_hook',
+  part: 'hook-runner',
+  defines: [SKIPPED_HOOK_PROBLEM],
+  run: ({ vitals }) => checkSkippedHooks(vitals),
+};
+
+export const HOOK_PROBLEM = {
+  name: 'hook',
+  kind: 'hook',
+  needs: ['hook-runner'],
+  limits: { pastMs: DAY_MS },
+  when: "a hook failed within the last {pastMs} and hasn't succeeded since, or an event's folder is unreadable. A deletion hook counts only if it can't be started, or exits with 126 or 127",
+  alert: 'HookFails',
+  summary: 'A hook of @ failed.',
+  rule: {
+    expr: buildIncreaseExpr('colonnade_hooks_total{status=~"error|killed|unknown"}'),
+    label: 'event',
+    severity: 'warning',
+    runbook: 'docs/operate/troubleshooting.md#hook-runner',
+  },
+} as const satisfies ProblemDefinition;
+
+export const failedHooksCheck: HealthCheck = {
+  name: 'hook',
+  part: 'hook-runner',
+  defines: [HOOK_PROBLEM],
+  run: ({ hooks }) => hooks && checkFailedHooks(hooks),
+};
+
+const GENERATION_PROBLEM = {
+  name: 'generation',
+  kind: 'generation',
+  needs: ['hook-runner'],
+  when: 'the last generation failed. If `rejected` already names its minions, only the metric and the alert report it',
+  alert: 'GenerationFails',
+  summary: 'A generation failed.',
+  rule: {
+    expr: buildIncreaseExpr('colonnade_generations_total{status="failed"}'),
+    severity: 'warning',
+    runbook: 'docs/automation/generations.md#failures',
+  },
+} as const satisfies ProblemDefinition;
+
+export const lastGenerationCheck: HealthCheck = {
+  name: 'generation',
+  part: 'hook-runner',
+  defines: [GENERATION_PROBLEM],
+  run: ({ hooks }) => hooks && checkLastGeneration(hooks),
+};
 
 const MAX_DETAIL_CHARS = 400;
-/** A shell exits with 126 or 127 if it can't execute or find a command. Runs have their exit code only in `reason`. */
-const CANNOT_RUN = /^(?:exit code 12[67]|could not be started)\b/u;
-
-/** @throws ColonnadeError `unavailable` */
-export async function fetchHookHealthEvidence(bus: Pick<Bus, 'request'>, call: CallContext) {
-  const { events } = await bus.request(hooksList, {}, call);
-  const eventsWithHooks = events.filter(({ hooks }) => hooks.length > 0);
-  const histories = await Promise.all(
-    eventsWithHooks.map(async ({ event, hooks }) => {
-      const latest = { event, limit: LIMITS.healthHookRuns };
-      if (VETO_EVENTS.some((veto) => veto === event))
-        return { runs: findBrokenVetoes(hooks, (await bus.request(hooksHistory, latest, call)).runs) };
-      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((error: unknown) => {
-        // An older hook-runner rejects `unresolved`.
-        if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return bus.request(hooksHistory, latest, call);
-      });
-    }),
-  );
-  const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;
-  return { events, histories, last };
-}
-
-/**
- * Returns the last run of each hook that could not do its check. A hook that vetoes a deletion is doing its job.
- * @param runs newest first
- */
-function findBrokenVetoes(hooks: HookFolder['hooks'], runs: readonly Run[]): Run[] {
-  return hooks.flatMap(({ name }) => {
-    const findResult = (run: Run) => run.results.find(({ hook }) => hook === name);
-    const last = runs.find(findResult);
-    return last !== undefined && CANNOT_RUN.test(findResult(last)?.reason ?? '') ? last : [];
-  });
-}
 
 /** Reports hooks that failed in the past day and have not succeeded since. */
-export function checkFailedHooks({ events, histories }: HookEvidence): HealthFinding[] {
+function checkFailedHooks({ events, histories }: HookEvidence): HealthFinding[] {
   return [...events.flatMap(checkFolder), ...histories.flatMap(({ runs }) => checkRuns(runs))];
 }
 
-export function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
+function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return [];
   const minionsKeep = pluralize(
     last.failed_count,
@@ -78,15 +106,15 @@ export function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
   ];
   const detail = clipText(sentences.filter(Boolean).join('. '), MAX_DETAIL_CHARS);
   const failed: HealthFinding = {
-    check: 'generation',
+    check: GENERATION_PROBLEM.name,
     about: 'last',
     problem: { urgency: 'now', title, detail },
   };
-  return [last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
+  return [last.failed_count > 0 ? { ...failed, duplicateOf: 'rejected' } : failed];
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
-export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
+function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
     (hook_runner?.skipped_hooks ?? []).map((hook) => ({
       hook,
@@ -99,7 +127,7 @@ export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
     const title = `The hook ${hook} is skipped`;
     const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
     const finding: HealthFinding = {
-      check: 'skipped_hook',
+      check: SKIPPED_HOOK_PROBLEM.name,
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
@@ -108,20 +136,28 @@ export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */
-export function checkFailedEventHooks(vitals: readonly Pick<Vitals, 'failed_events'>[]): HealthFinding[] {
+function checkFailedEventHooks(vitals: readonly Pick<Vitals, 'failed_events'>[]): HealthFinding[] {
   const { waiting = 0, given_up: givenUp = 0 } =
     vitals.find((processVitals) => processVitals.failed_events)?.failed_events ?? {};
   const findings: HealthFinding[] = [];
   if (waiting > 0) {
     const title = `hook-runner is retrying the failed hooks of ${formatQuantity(waiting, 'event')}`;
     const detail = 'Run "colonnade hooks history external-event" to see why they failed.';
-    findings.push({ check: 'failed_events', about: 'retried', problem: { urgency: 'soon', title, detail } });
+    findings.push({
+      check: FAILED_EVENTS_PROBLEM.name,
+      about: 'retried',
+      problem: { urgency: 'soon', title, detail },
+    });
   }
   if (givenUp > 0) {
     const title = `hook-runner has given up on the hooks of ${formatQuantity(givenUp, 'event')}`;
     const detail =
       'Run "colonnade events dead" to see why. Fix the hook, then run "colonnade events retry-hooks NUMBER".';
-    findings.push({ check: 'failed_events', about: 'given up', problem: { urgency: 'now', title, detail } });
+    findings.push({
+      check: FAILED_EVENTS_PROBLEM.name,
+      about: 'given up',
+      problem: { urgency: 'now', title, detail },
+    });
   }
   return findings;
 }
@@ -130,15 +166,15 @@ function checkFolder({ event, fault }: HookFolder): HealthFinding[] {
   if (fault === undefined) return [];
   const title = `hook-runner cannot read the hooks of ${event}`;
   const detail = `Every run of this event fails. Check that hooks.d/${event} is a folder that hook-runner may read.`;
-  return [{ check: 'hook', about: event, problem: { urgency: 'now', title, detail } }];
+  return [{ check: HOOK_PROBLEM.name, about: event, problem: { urgency: 'now', title, detail } }];
 }
 
 /** @param runs the runs of one event, newest first */
-function checkRuns(runs: readonly Run[]): HealthFinding[] {
+function checkRuns(runs: readonly HookRun[]): HealthFinding[] {
   const failed = runs.find(
     (run, index) =>
       run.status === 'error' &&
-      Date.parse(run.begun_at) > Date.now() - HEALTH_CHECKS.hook.limits.pastMs &&
+      Date.parse(run.begun_at) > Date.now() - HOOK_PROBLEM.limits.pastMs &&
       !runs.slice(0, index).some((later) => clearsFailure(later, run)),
   );
   if (failed === undefined) return [];
@@ -151,7 +187,11 @@ function checkRuns(runs: readonly Run[]): HealthFinding[] {
     .join(': ');
   const detail = `${clipText(summary, MAX_DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event)}`;
   return [
-    { check: 'hook', about: event, problem: { urgency: 'now', title, detail, run: { event, subject } } },
+    {
+      check: HOOK_PROBLEM.name,
+      about: event,
+      problem: { urgency: 'now', title, detail, run: { event, subject } },
+    },
   ];
 }
 
@@ -162,7 +202,7 @@ function adviseRerun(event: string): string {
 }
 
 /** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
-function clearsFailure({ status, subject, event }: Run, failed: Run): boolean {
+function clearsFailure({ status, subject, event }: HookRun, failed: HookRun): boolean {
   if (status === null || status === 'error') return false;
   return (
     subject === failed.subject || subject.startsWith('/hooks/') || event.startsWith('policy-generation-')

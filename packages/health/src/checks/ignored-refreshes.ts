@@ -1,22 +1,20 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { isFromFuture } from '@colonnade/contracts';
-import { parseMasterHosts } from '@colonnade/estate-store';
-import { createLostRefreshFinder } from '../minions/states/lost-refreshes.ts';
-import type { HealthEvidence } from './evidence.ts';
+import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
+import type { HealthCheck } from '../check.ts';
 
 const OVERDUE_MS = 3_600_000;
 
-export const ignoredPillarRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
+export const ignoredPillarRefreshesCheck: HealthCheck = {
   name: 'refreshes',
   part: 'masters',
-  needs: ['hook-runner'],
+  skipWithout: ['hook-runner'],
   warnsWhen: 'none of the minions that a master was told to refresh has followed within an hour',
-  async run({ store, fleet, getOrCreate }) {
+  async run({ store, fleet, findLostRefreshes }) {
     if (!fleet?.counts.behind) return undefined;
     const { incarnation, masters, reports, nowMs } = fleet;
     const findings = [];
     for (const [index, master] of masters.entries()) {
-      const { rows } = await getOrCreate(createLostRefreshFinder)({
+      const { rows } = await findLostRefreshes({
         incarnation,
         master,
         beforeMs: nowMs - OVERDUE_MS,

@@ -1,4 +1,12 @@
-import { clipText, formatQuantity, type HealthFinding, type Vitals } from '@colonnade/contracts';
+import { clipText, formatQuantity, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+
+export const legacyMergeFailuresCheck: HealthCheck = {
+  name: 'merges',
+  part: 'masters',
+  run: ({ vitals }) => checkLegacyMergeFailures(vitals),
+};
 
 const MAX_DETAIL_CHARS = 1500;
 

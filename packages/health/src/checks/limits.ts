@@ -1,26 +1,23 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
 import type { MasterRecord, OutsideServiceRecord } from '@colonnade/estate-store';
-import { isSignIn, isTokenLive } from '../auth/api-token.ts';
-import { iterateRows } from '../estate/estate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
-import { hasExpired, readCredentialMetadata } from '../identity/credentials.ts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import { toIsoTime } from '../time.ts';
 
 type LimitUsage = { owner: string; unit: string; count: number; limit: number; advice: string };
 
 const WARN_SHARE = 0.8;
 
-export const limitUsageCheck: RunnableHealthCheck<HealthEvidence> = {
+export const limitUsageCheck: HealthCheck = {
   name: 'limit',
-  needs: ['store'],
+  skipWithout: ['store'],
   warnsWhen:
     "80% of a limit is used: a master's minions or tokens, a service's enrollments, schemas, sign-ins or the state of crypto-kms",
   async run(evidence) {
     const usages: LimitUsage[] = [];
     for (const master of await evidence.store.listMasters())
       usages.push(...measureMinions(evidence, master), ...(await measureTokens(evidence, master)));
-    for await (const service of iterateRows(evidence.store.listServices))
+    for await (const service of evidence.iterateServices())
       usages.push(...(await measureEnrollments(evidence, service)));
     usages.push(await measureSchemas(evidence), await measureSignIns(evidence), measureKmsState(evidence));
     return usages
@@ -46,25 +43,24 @@ function measureMinions(
   return [{ owner: `master ${id}`, unit: 'minions', count, limit: config.minionsPerMaster, advice }];
 }
 
-async function measureTokens({ store }: HealthEvidence, master: MasterRecord): Promise<LimitUsage[]> {
+async function measureTokens(
+  { readValidCredentials }: HealthEvidence,
+  master: MasterRecord,
+): Promise<LimitUsage[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
-  const count = (await readCredentialMetadata(store, master.tokenIds)).filter(
-    (token) => !hasExpired(token),
-  ).length;
+  const count = (await readValidCredentials(master.tokenIds)).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
   return [{ owner: `master ${master.id}`, unit: 'tokens', count, limit, advice }];
 }
 
 async function measureEnrollments(
-  { store }: HealthEvidence,
+  { readValidCredentials }: HealthEvidence,
   { id, enrolmentIds }: OutsideServiceRecord,
 ): Promise<LimitUsage[]> {
   const limit = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < WARN_SHARE * limit) return [];
-  const valid = (await readCredentialMetadata(store, enrolmentIds)).filter(
-    (enrollment) => !hasExpired(enrollment),
-  );
+  const valid = await readValidCredentials(enrolmentIds);
   const [idlest] = valid
     .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
     .sort((a, b) => a.usedAtMs - b.usedAtMs);
@@ -80,10 +76,8 @@ async function measureSchemas({ store }: HealthEvidence): Promise<LimitUsage> {
   return { owner: 'estate', unit: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
 }
 
-async function measureSignIns({ store }: HealthEvidence): Promise<LimitUsage> {
-  const count = (await store.listTokens()).filter(
-    (token) => isSignIn(token) && isTokenLive(token, Date.now()),
-  ).length;
+async function measureSignIns({ countSignIns }: HealthEvidence): Promise<LimitUsage> {
+  const count = await countSignIns();
   const advice = 'Have CI jobs end with "colonnade logout", or lower life_s in the sign-in file.';
   return { owner: 'installation', unit: 'sign-ins', count, limit: LIMITS.signIns, advice };
 }

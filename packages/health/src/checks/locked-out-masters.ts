@@ -1,21 +1,36 @@
-import {
-  HEALTH_CHECKS,
-  type HealthFinding,
-  type MasterRedisAuthRefusal,
-  masterRedisUser,
-} from '@colonnade/contracts';
-import { parseMasterHosts } from '@colonnade/estate-store';
-import { toIsoTime } from '../estate/view-fields.ts';
-import type { HealthEvidence } from './evidence.ts';
+import { type MasterRedisAuthRefusal, masterRedisUser } from '@colonnade/contracts';
+import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS, toIsoTime } from '../time.ts';
+import { CLOCK_PROBLEM } from './processes.ts';
 
-const { pastMs, servedMs } = HEALTH_CHECKS.locked_out.limits;
-const { skewMs } = HEALTH_CHECKS.clock.limits;
+const LOCKED_OUT_PROBLEM = {
+  name: 'locked_out',
+  kind: 'service',
+  needs: ['vitals', 'store'],
+  limits: { pastMs: DAY_MS, servedMs: 60_000 },
+  when: "Redis has refused a master's user within {pastMs}, and the master has received no pillar since then or in the last {servedMs}. A missing permission is urgent. A wrong password, or a missing or disabled user, is only a warning, because anyone who can reach Redis can cause the same refusal",
+  alert: 'MasterIsLockedOut',
+  summary: 'Redis refuses the user of master @.',
+} as const satisfies ProblemDefinition;
+
+export const lockedOutMastersCheck: HealthCheck = {
+  name: 'locked_out',
+  part: 'masters',
+  defines: [LOCKED_OUT_PROBLEM],
+  run: checkLockedOutMasters,
+};
+
+const { pastMs, servedMs } = LOCKED_OUT_PROBLEM.limits;
+const { skewMs } = CLOCK_PROBLEM.limits;
 
 /**
  * Finds the masters that Redis has refused since their last pillar. A master that is being served is never reported,
  * because the refusal could be anyone's attempt to use its name. One without a report is too new to be judged.
  */
-export function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding[] {
+function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding[] {
   if (!fleet?.canMergersReport) return [];
   const { masters, reports, nowMs } = fleet;
   const refusals = vitals.flatMap((report) => report.redis_refusals ?? []);
@@ -49,5 +64,5 @@ function toLockoutFinding({ master, kind, at_ms }: MasterRedisAuthRefusal): Heal
           fix: `Restore the line for ${user} from its users.acl, and check the master's "username" and "master" options. "ACL LOG" shows what was denied.`,
         } as const);
   const detail = `This last happened at ${toIsoTime(at_ms)}, and the master has received no pillar since. ${fix} Then run "salt-run pillar.show_pillar MINION" on the master.`;
-  return { check: 'locked_out', about: master, problem: { urgency, title, detail } };
+  return { check: LOCKED_OUT_PROBLEM.name, about: master, problem: { urgency, title, detail } };
 }

@@ -1,15 +1,33 @@
 import {
   clipText,
   formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
   type LockoutCause,
   REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
-import { type MasterHostStatus, type MasterHosts, parseMasterHosts } from '@colonnade/estate-store';
-import type { HealthEvidence } from './evidence.ts';
+import type { MasterHostStatus, MasterHosts } from '@colonnade/estate-store';
+import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
 
-const { recentMs } = HEALTH_CHECKS.master_fault.limits;
+const MASTER_FAULT_PROBLEM = {
+  name: 'master_fault',
+  kind: 'service',
+  needs: ['store'],
+  limits: { recentMs: 300_000 },
+  when: "a host's latest report, within {recentMs}, shows a fault in a master's options, token, identity, inventory token or clock",
+  alert: 'MasterReportsFault',
+  summary: 'Master @ reports that it cannot get pillars.',
+} as const satisfies ProblemDefinition;
+
+export const masterFaultsCheck: HealthCheck = {
+  name: 'master_fault',
+  part: 'masters',
+  defines: [MASTER_FAULT_PROBLEM],
+  run: checkMasterFaults,
+};
+
+const { recentMs } = MASTER_FAULT_PROBLEM.limits;
 const MAX_DETAIL_CHARS = 3000;
 const ENROLL_ADVICE = 'enroll the host again with "colonnade master enrol MASTER"';
 
@@ -21,7 +39,7 @@ const LOCKOUT_MESSAGES: Readonly<Record<LockoutCause, string>> = {
 };
 
 /** Repeats the faults that masters report about themselves. */
-export function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefined {
   return fleet?.masters.flatMap((master, index): HealthFinding[] => {
     const { hosts, lockout } = parseMasterHosts(fleet.reports[index]);
     const isRecent = ({ atMs }: { atMs: number }) => Math.abs(fleet.nowMs - atMs) < recentMs;
@@ -30,7 +48,7 @@ export function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | 
     if (problems.length === 0) return [];
     const title = `The master ${master} reports that it cannot get pillars`;
     const detail = clipText(problems.join(' '), MAX_DETAIL_CHARS);
-    return [{ check: 'master_fault', about: master, problem: { urgency: 'now', title, detail } }];
+    return [{ check: MASTER_FAULT_PROBLEM.name, about: master, problem: { urgency: 'now', title, detail } }];
   });
 }
 

@@ -1,20 +1,37 @@
-import type { HealthFinding } from '@colonnade/contracts';
-import { parseMasterHosts } from '@colonnade/estate-store';
-import { toIsoTime } from '../estate/view-fields.ts';
-import { findMasterSilentSinceMs } from '../minions/states/silence.ts';
-import type { HealthEvidence } from './evidence.ts';
+import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS, toIsoTime } from '../time.ts';
+
+export const MASTER_REPORTS_PROBLEM = {
+  name: 'master_reports',
+  kind: 'service',
+  needs: ['store'],
+  limits: { silentMs: 300_000, forgottenMs: 7 * DAY_MS },
+  when: 'a master that used to [report](bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
+  alert: 'MasterStoppedReporting',
+  summary: 'Master @ has stopped reporting.',
+} as const satisfies ProblemDefinition;
+
+export const masterReportsCheck: HealthCheck = {
+  name: 'master_reports',
+  part: 'masters',
+  defines: [MASTER_REPORTS_PROBLEM],
+  run: checkMissingMasterReports,
+};
 
 const ADVICE =
   'Check that salt-master runs there with the colonnade engine, and look in its log for an error about the Redis password, TLS or bridge_key.';
 
 /** Finds the masters with hosts that used to report and have stopped. */
-export function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
   return fleet?.masters.flatMap((master, index): HealthFinding[] => {
     const report = fleet.reports[index];
     const { hosts } = parseMasterHosts(report);
     const silentHosts = hosts.filter(({ isSilent }) => isSilent);
     if (silentHosts.length === 0) return [];
-    const finding = { check: 'master_reports', about: master } as const;
+    const finding = { check: MASTER_REPORTS_PROBLEM.name, about: master } as const;
     const hostList = silentHosts
       .map(({ host, atMs }) => `${host} since ${toIsoTime(atMs)}`)
       .join(', or from ');
@@ -22,7 +39,7 @@ export function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFind
       const warning = `The master ${master} has sent no report from ${hostList}. ${ADVICE} A retired host is forgotten after a week.`;
       return [{ ...finding, warning }];
     }
-    const receivesPillars = findMasterSilentSinceMs(report, fleet.nowMs) === undefined;
+    const receivesPillars = !fleet.silentMasters.includes(master);
     const urgency = receivesPillars ? 'soon' : 'now';
     const effect = receivesPillars
       ? 'It still receives pillars, but its minions may not be refreshed'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkFailingDatabaseMembers, listDatabaseMembers } from './check-members.ts';
+import { checkFailingDatabaseMembers, listDatabaseMembers } from './members.ts';
 
 const buildView = (roles: readonly (string | undefined)[], ...down: number[]) => ({
   host: 'a',

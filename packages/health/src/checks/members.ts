@@ -1,4 +1,30 @@
-import { type ClusterMember, HEALTH_CHECKS, type HealthFinding, type Vitals } from '@colonnade/contracts';
+import type { ClusterMember, Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { BusEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+
+const MEMBER_PROBLEM = {
+  name: 'member',
+  kind: 'service',
+  needs: ['vitals'],
+  limits: { workingShare: 0.5 },
+  when: "a MongoDB member, a Redis server or a Sentinel doesn't work, or some host can't reach it. This is urgent if no Redis server works, or if no more than {workingShare} of the MongoDB members or of the Sentinels do",
+  alert: 'MemberIsDown',
+  summary: 'The member @ does not work.',
+} as const satisfies ProblemDefinition;
+
+export const storeMembersCheck: HealthCheck<BusEvidence> = {
+  name: 'member',
+  part: 'store',
+  defines: [MEMBER_PROBLEM],
+  run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-api')),
+};
+
+export const redisMembersCheck: HealthCheck<BusEvidence> = {
+  name: 'member',
+  part: 'redis',
+  run: (evidence) => checkFailingDatabaseMembers(listServiceVitals(evidence, 'pillar-merger')),
+};
 
 type Observer = Pick<Vitals, 'host' | 'members'>;
 
@@ -58,7 +84,7 @@ export function checkFailingDatabaseMembers(vitals: readonly Observer[]): Health
     const isRouter = member.role === 'router';
     // Routers and Redis need no majority, and Redis's list can include replicas that were removed long ago.
     const urgentThreshold =
-      kind === 'Redis' || isRouter ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
+      kind === 'Redis' || isRouter ? 0 : peers.length * MEMBER_PROBLEM.limits.workingShare;
     const remedy =
       member.working.length === 0
         ? 'Check its log and its disk, then start it, or restart it if it is frozen.'
@@ -75,6 +101,9 @@ export function checkFailingDatabaseMembers(vitals: readonly Observer[]): Health
         .filter(Boolean)
         .join(' '),
     } as const;
-    return [{ check: 'member', about: `${kind} ${address}`, problem }];
+    return [{ check: MEMBER_PROBLEM.name, about: `${kind} ${address}`, problem }];
   });
 }
+
+const listServiceVitals = ({ vitals }: BusEvidence, service: string) =>
+  vitals.filter((report) => report.service === service);

@@ -1,104 +1,82 @@
 import {
   clipText,
   formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
   MINION_FAILURE_KINDS,
   type MinionFailureKind,
   type MinionStateName,
   pluralize,
   REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
-import type { EstateStore, MinionStateFilter, MinionStateRow } from '@colonnade/estate-store';
-import { toIsoTime } from '../estate/view-fields.ts';
-import type { MinionCountsByMaster } from '../minions/counts.ts';
-import { recordMinionEvidence } from '../minions/states/record.ts';
-import type { UnknownStatesReason } from '../minions/states/reliability.ts';
-import { findMasterSilentSinceMs } from '../minions/states/silence.ts';
-import { toDisplayState } from '../minions/states/view.ts';
+import type { MinionStateRow } from '@colonnade/estate-store';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { FleetEvidence, MinionSample, UnknownStatesReason } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
 
-type Fleet = Awaited<ReturnType<typeof readMinionStateSummary>>;
+const REJECTED_PROBLEM = {
+  name: 'rejected',
+  kind: 'generation',
+  needs: ['store'],
+  when: "a minion's latest policies were vetoed or didn't compile, however long ago",
+  alert: 'PoliciesAreRejected',
+  summary: 'Some @ keep their old policies.',
+} as const satisfies ProblemDefinition;
 
-/** How many minions are affected, and the first few of them. */
-type Sample = { count: number; rows: readonly MinionStateRow[] };
+export const rejectedPoliciesCheck: HealthCheck = {
+  name: 'rejected',
+  part: 'hook-runner',
+  defines: [REJECTED_PROBLEM],
+  run: ({ fleet }) => fleet && checkRejectedMinionPolicies(fleet),
+};
+
+const FAILED_MINIONS_PROBLEM = {
+  name: 'failed_minions',
+  kind: 'service',
+  needs: ['store'],
+  limits: { failedMs: 86_400_000 },
+  when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion. The first `forbidden` for a new pillarenv counts as a typo, and is reported only if the minion asks for it again",
+  alert: 'MinionsGotNoPillar',
+  summary: 'Some minions got no pillar at their last request (@).',
+} as const satisfies ProblemDefinition;
+
+const MERGES_PROBLEM = {
+  name: 'merges',
+  kind: 'service',
+  needs: ['store'],
+  when: "a minion's [merge failed](../pillars/effects.md#find-merges-that-fail) because of its data",
+  alert: 'MergesFailOnData',
+  summary: 'Some @ get no pillar because their merges fail.',
+} as const satisfies ProblemDefinition;
+
+export const failedMinionsCheck: HealthCheck = {
+  name: 'failed_minions',
+  part: 'masters',
+  defines: [FAILED_MINIONS_PROBLEM, MERGES_PROBLEM],
+  run: ({ fleet }) => fleet && checkFailedMinions(fleet),
+};
+
+export const MINION_STATES_PROBLEM = {
+  name: 'minion_states',
+  kind: 'service',
+  needs: ['store'],
+  limits: { overdueMs: 120_000, unreportedMs: 60_000 },
+  when: "the states of minions are unknown, because pillar-merger, hook-runner, NATS's configuration or MongoDB's role is from an earlier release, changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
+  alert: 'MinionStatesAreUnknown',
+  summary: 'The states of @ are unknown.',
+} as const satisfies ProblemDefinition;
+
+export const unknownMinionStatesCheck: HealthCheck = {
+  name: 'minion_states',
+  defines: [MINION_STATES_PROBLEM],
+  run: ({ fleet }) => checkUnknownMinionStates(fleet?.gap),
+};
 
 /** A minion that doesn't ask again within this time is probably off or retired. */
-const FAILURE_WINDOW_MS = HEALTH_CHECKS.failed_minions.limits.failedMs;
-const UNREPORTED_MS = HEALTH_CHECKS.minion_states.limits.unreportedMs;
-const SAMPLE_ROWS = 20;
+const FAILURE_WINDOW_MS = FAILED_MINIONS_PROBLEM.limits.failedMs;
+const UNREPORTED_MS = MINION_STATES_PROBLEM.limits.unreportedMs;
 const MAX_LISTED_MINIONS = 5;
 const MAX_DETAIL_CHARS = 3000;
 
-/** Counts the minions in each state, from indexes alone. @throws ColonnadeError `unavailable` */
-export async function readMinionStateSummary(
-  store: EstateStore,
-  { clock, counts: sizes }: MinionCountsByMaster,
-  gap: UnknownStatesReason | undefined,
-  nowMs = Date.now(),
-) {
-  const { incarnation, tick } = clock;
-  const sample = (filter: MinionStateFilter) => readSample(store, incarnation, filter);
-  const masters = [...sizes.keys()];
-  const total = [...sizes.values()].reduce((sum, size) => sum + size, 0);
-  const [reports, states] = await Promise.all([
-    store.getMasterReports(incarnation, masters),
-    countStates(store, incarnation, total, gap !== undefined),
-  ]);
-  for (const master of masters.filter(
-    (_, index) => findMasterSilentSinceMs(reports[index], nowMs) !== undefined,
-  )) {
-    const count = await store.countMinionStates(incarnation, { state: 'current', master });
-    const unconfirmedCount = Math.min(count, states.current);
-    states.current -= unconfirmedCount;
-    states.unknown += unconfirmedCount;
-  }
-  const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
-  // A master only seems silent if its mergers can't report that they have answered it.
-  const canMergersReport =
-    gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
-  const counts = { ...states, last_served_at: servedMs === 0 ? null : toIsoTime(servedMs) };
-  return { nowMs, incarnation, tick, masters, sizes, reports, counts, gap, canMergersReport, sample };
-}
-
-async function countStates(store: EstateStore, incarnation: string, total: number, hasGap: boolean) {
-  const counts: Record<MinionStateName, number> = {
-    current: 0,
-    behind: 0,
-    failed: 0,
-    rejected: 0,
-    unknown: 0,
-  };
-  const knownStates = (['current', 'behind', 'failed', 'rejected'] as const).filter(
-    (state) => toDisplayState(state, hasGap) === state,
-  );
-  const stateCounts = await Promise.all(
-    knownStates.map((state) => store.countMinionStates(incarnation, { state })),
-  );
-  for (const [index, state] of knownStates.entries()) counts[state] = stateCounts[index] ?? 0;
-  counts.unknown = Math.max(
-    0,
-    stateCounts.reduce((rest, count) => rest - count, total),
-  );
-  return counts;
-}
-
-async function readSample(
-  store: EstateStore,
-  incarnation: string,
-  filter: MinionStateFilter,
-): Promise<Sample> {
-  const candidates = await store.findMinionStates(incarnation, filter, SAMPLE_ROWS);
-  const minions = await Promise.all(candidates.map(({ master, id }) => store.getMinion(master, id)));
-  const orphanedRows = candidates.filter((_, index) => minions[index] === undefined);
-  if (orphanedRows.length > 0) await recordMinionEvidence(store, { doubted: orphanedRows });
-  const rows = candidates.filter((row) => !orphanedRows.includes(row));
-  return {
-    rows,
-    count: candidates.length < SAMPLE_ROWS ? rows.length : await store.countMinionStates(incarnation, filter),
-  };
-}
-
-export async function checkRejectedMinionPolicies(fleet: Fleet): Promise<HealthFinding[]> {
+async function checkRejectedMinionPolicies(fleet: FleetEvidence): Promise<HealthFinding[]> {
   const sample = await fleet.sample({ isRejected: true });
   const { count, rows } = sample;
   if (rows.length === 0) return [];
@@ -109,32 +87,32 @@ export async function checkRejectedMinionPolicies(fleet: Fleet): Promise<HealthF
     'rejected',
   );
   const detail = `The new ones were vetoed or did not compile for ${minionList}. Fix the cause, then run "colonnade generation run".`;
-  return [{ check: 'rejected', about: 'minions', problem: { urgency: 'now', title, detail } }];
+  return [{ check: REJECTED_PROBLEM.name, about: 'minions', problem: { urgency: 'now', title, detail } }];
 }
 
 const FAILURES = {
   data: {
-    finding: { check: 'merges', about: 'minions' },
+    finding: { check: MERGES_PROBLEM.name, about: 'minions' },
     urgency: 'now',
     title: (minions: string) => `Merges fail for ${minions}`,
     advice: 'These minions got no pillar. Fix the cause, then refresh their pillars.',
   },
   refusal: {
-    finding: { check: 'failed_minions', about: 'refused' },
+    finding: { check: FAILED_MINIONS_PROBLEM.name, about: 'refused' },
     urgency: 'now',
     title: (minions: string) => `Requests are refused for ${minions}`,
     advice: 'These minions got no pillar. Fix the cause, then refresh their pillars.',
   },
   // An outage that continues is reported as urgent by its own check.
   passing: {
-    finding: { check: 'failed_minions', about: 'to refresh' },
+    finding: { check: FAILED_MINIONS_PROBLEM.name, about: 'to refresh' },
     urgency: 'soon',
     title: (minions: string) => `The last request of ${minions} failed`,
     advice: 'The cause may have passed, so refresh their pillars: "salt MINION saltutil.refresh_pillar".',
   },
 } as const satisfies Record<MinionFailureKind, object>;
 
-export async function checkFailedMinions({ sample, nowMs }: Fleet): Promise<HealthFinding[]> {
+async function checkFailedMinions({ sample, nowMs }: FleetEvidence): Promise<HealthFinding[]> {
   const sinceMs = nowMs - FAILURE_WINDOW_MS;
   const findings = MINION_FAILURE_KINDS.map(async (fault) =>
     toFailureFindings(fault, await sample({ fault, sinceMs })),
@@ -142,7 +120,7 @@ export async function checkFailedMinions({ sample, nowMs }: Fleet): Promise<Heal
   return (await Promise.all(findings)).flat();
 }
 
-function toFailureFindings(fault: MinionFailureKind, sample: Sample): HealthFinding[] {
+function toFailureFindings(fault: MinionFailureKind, sample: MinionSample): HealthFinding[] {
   if (sample.rows.length === 0) return [];
   const { finding, urgency, title, advice } = FAILURES[fault];
   const minionList = describeSample(
@@ -158,7 +136,7 @@ function toFailureFindings(fault: MinionFailureKind, sample: Sample): HealthFind
 
 /** Names the minions of a sample, grouped by their cause. */
 function describeSample(
-  { rows, count }: Sample,
+  { rows, count }: MinionSample,
   describeCause: (row: MinionStateRow) => string,
   state: MinionStateName,
 ) {
@@ -175,11 +153,11 @@ function describeSample(
 }
 
 /** Other checks report a hook-runner that is down and a generation that failed. */
-export function checkUnknownMinionStates(gap: UnknownStatesReason | undefined): HealthFinding[] {
+function checkUnknownMinionStates(gap: UnknownStatesReason | undefined): HealthFinding[] {
   const detail = explainGap(gap);
   if (detail === undefined) return [];
   const problem = { urgency: 'soon', title: 'The states of minions are unknown', detail } as const;
-  return [{ check: 'minion_states', about: 'minions', problem }];
+  return [{ check: MINION_STATES_PROBLEM.name, about: 'minions', problem }];
 }
 
 function explainGap(gap: UnknownStatesReason | undefined): string | undefined {

@@ -1,8 +1,7 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { describeMissingAuditFiles } from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
 
-export const missingAuditFilesCheck: RunnableHealthCheck<HealthEvidence> = {
+export const missingAuditFilesCheck: HealthCheck = {
   name: 'audit_files',
   part: 'audit-log',
   warnsWhen: 'another program, such as logrotate, has moved or deleted a file of the audit log',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkOwnCertificates } from './check-expiry.ts';
+import { checkOwnCertificates } from './own-certificates.ts';
 
 test('the CA of deploy gets a warning half a year ahead, and becomes a problem two weeks ahead', () => {
   const checkCa = (name: string, days: number) =>

@@ -1,67 +1,48 @@
-import {
-  computeExpiryThreshold,
-  type ExpiryAlertTimes,
-  formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
-  pluralize,
-  REPLACE_CA_DOCS_LINK,
-  type Vitals,
-} from '@colonnade/contracts';
-import type { LastBackup } from '../deploy-metadata.ts';
+import { computeExpiryThreshold, REPLACE_CA_DOCS_LINK, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import { checkExpiry } from '../expiry.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS } from '../time.ts';
 
-const DAY_MS = 86_400_000;
+export const OWN_CERTIFICATE_PROBLEM = {
+  name: 'own_certificate',
+  kind: 'certificate',
+  needs: ['vitals'],
+  limits: {
+    leftMs: 14 * DAY_MS,
+    leftShare: 0.25,
+    urgentMs: 7 * DAY_MS,
+    urgentShare: 0.1,
+    doctorMs: 30 * DAY_MS,
+    noticeMs: 180 * DAY_MS,
+  },
+  when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA. The CA of `deploy` is listed under `warnings` from {noticeMs}',
+  alert: 'OwnCertificateExpires',
+  summary: 'The certificate @ expires within 14 days.',
+} as const satisfies ProblemDefinition;
 
-const EXPIRY_ADVICE = {
-  ingress_certificate: 'Put a newer certificate into its source Secret.',
-  own_certificate:
-    'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued. In Kubernetes, run "colonnade deploy files" and apply its output.',
-  token:
-    '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".',
-  master_token:
-    'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
+export const ownCertificatesCheck: HealthCheck = {
+  name: 'own_certificate',
+  defines: [OWN_CERTIFICATE_PROBLEM],
+  run: ({ vitals, notes }) => checkOwnCertificates([...vitals, notes]),
 };
+
+const RENEW_ADVICE =
+  'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued. In Kubernetes, run "colonnade deploy files" and apply its output.';
 const REPLACE_CA_ADVICE = 'It is a CA. Replace it, and every certificate that it issued.';
 const DEPLOY_CA_NAME = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
-
-/** Reports a certificate or token that is about to expire. It is urgent once it has expired, or from `urgentAtMs`. */
-export function checkExpiry(
-  check: keyof typeof EXPIRY_ADVICE,
-  about: string,
-  endsAtMs: number,
-  {
-    detail = EXPIRY_ADVICE[check],
-    warnAtMs = endsAtMs - HEALTH_CHECKS[check].limits.leftMs,
-    urgentAtMs = endsAtMs,
-  }: Partial<ExpiryAlertTimes> & { detail?: string } = {},
-): HealthFinding {
-  if (Date.now() < warnAtMs) return { check, about, endsAtMs };
-  const days = Math.ceil((endsAtMs - Date.now()) / DAY_MS);
-  const expiryPhrase =
-    days <= 0 ? 'has expired' : `expires within ${pluralize(days, 'a day', `${days} days`)}`;
-  const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${expiryPhrase}`;
-  return {
-    check,
-    about,
-    endsAtMs,
-    problem: { urgency: Date.now() >= urgentAtMs ? 'now' : 'soon', title, detail },
-  };
-}
 
 /** Checks one of the installation's own certificates. Without a lifetime, it counts as long-lived. */
 export function checkOwnCertificateExpiry(
   about: string,
-  endsAtMs: number,
-  {
-    detail = EXPIRY_ADVICE.own_certificate,
-    lifetimeMs,
-  }: { detail?: string; lifetimeMs?: number | undefined },
+  expiresAtMs: number,
+  { detail = RENEW_ADVICE, lifetimeMs }: { detail?: string; lifetimeMs?: number | undefined },
 ): HealthFinding {
-  const { limits } = HEALTH_CHECKS.own_certificate;
-  return checkExpiry('own_certificate', about, endsAtMs, {
+  const { limits } = OWN_CERTIFICATE_PROBLEM;
+  return checkExpiry(OWN_CERTIFICATE_PROBLEM, about, expiresAtMs, {
     detail,
-    warnAtMs: computeExpiryThreshold(endsAtMs, lifetimeMs, limits),
-    urgentAtMs: computeExpiryThreshold(endsAtMs, lifetimeMs, {
+    warnAtMs: computeExpiryThreshold(expiresAtMs, lifetimeMs, limits),
+    urgentAtMs: computeExpiryThreshold(expiresAtMs, lifetimeMs, {
       leftMs: limits.urgentMs,
       leftShare: limits.urgentShare,
     }),
@@ -86,22 +67,10 @@ export function checkOwnCertificates(reports: readonly Pick<Vitals, 'certificate
 }
 
 /** Replacing this CA involves every master, so a warning comes long before the problem. */
-function checkDeployCaExpiry(name: string, endsAtMs: number): HealthFinding {
+function checkDeployCaExpiry(name: string, expiresAtMs: number): HealthFinding {
   const detail = `${REPLACE_CA_ADVICE} See ${REPLACE_CA_DOCS_LINK}.`;
-  const finding = checkOwnCertificateExpiry(`of ${name}`, endsAtMs, { detail });
-  if (finding.problem || endsAtMs - Date.now() > HEALTH_CHECKS.own_certificate.limits.noticeMs)
-    return finding;
-  const day = new Date(endsAtMs).toISOString().slice(0, 10);
+  const finding = checkOwnCertificateExpiry(`of ${name}`, expiresAtMs, { detail });
+  if (finding.problem || expiresAtMs - Date.now() > OWN_CERTIFICATE_PROBLEM.limits.noticeMs) return finding;
+  const day = new Date(expiresAtMs).toISOString().slice(0, 10);
   return { ...finding, warning: `The certificate of ${name} expires on ${day}. ${detail}` };
-}
-
-/** Reports a backup that is too old, unless the installation does not expect backups. */
-export function checkBackupAge(lastBackup: LastBackup | undefined): HealthFinding[] {
-  if (lastBackup === undefined) return [];
-  const endsAtMs = lastBackup.sinceMs + HEALTH_CHECKS.backup.limits.ageMs;
-  const age = formatQuantity(Math.floor((Date.now() - lastBackup.sinceMs) / DAY_MS), 'day');
-  const title = lastBackup.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
-  const problem = { urgency: 'soon', title, detail: 'Run "colonnade backup create".' } as const;
-  const isOld = endsAtMs <= Date.now();
-  return [{ check: 'backup', about: 'installation', endsAtMs, problem: isOld ? problem : undefined }];
 }

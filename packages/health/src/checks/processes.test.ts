@@ -1,21 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  addMissingEvidenceFindings,
-  buildUnresponsiveFinding,
-  type HealthFinding,
-  listHealthProblems,
-  type Vitals,
-} from '@colonnade/contracts';
-import { checkFailingDatabaseMembers, listDatabaseMembers } from './check-members.ts';
+import type { Vitals } from '@colonnade/contracts';
+import { addMissingEvidenceFindings, buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
+import { listHealthProblems } from '../problems.ts';
+import { checkFailingDatabaseMembers, listDatabaseMembers } from './members.ts';
 import {
   checkHostClockSkew,
   checkMinimumInstances,
   checkMissingVitals,
   checkReadiness,
-} from './check-processes.ts';
+} from './processes.ts';
 
-const formatProblems = (findings: readonly HealthFinding<string>[]) =>
+const formatProblems = (findings: readonly HealthFinding[]) =>
   listHealthProblems(findings).map((problem) => `${problem.urgency}: ${problem.title}`);
 const buildProcesses = (service: string, pinged: number, reported: number) => ({
   services: Array.from({ length: pinged }, () => ({ name: service })),

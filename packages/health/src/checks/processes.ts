@@ -1,13 +1,75 @@
 import {
-  buildMissingEvidenceFinding,
   formatQuantity,
-  HEALTH_CHECKS,
-  type HealthFinding,
   OPTIONAL_SERVICES,
   type PartName,
   SERVICES,
   type Vitals,
 } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { BusEvidence } from '../evidence.ts';
+import { buildMissingEvidenceFinding, type HealthFinding } from '../findings.ts';
+
+const INSTANCES_PROBLEM = {
+  name: 'instances',
+  kind: 'service',
+  needs: ['streams'],
+  when: 'a service has fewer pods than `colonnade deploy` asked Kubernetes for. Scaling down to that number is fine',
+  alert: 'TooFewInstances',
+  summary: '@ has too few processes.',
+} as const satisfies ProblemDefinition;
+
+export const minimumInstancesCheck: HealthCheck<BusEvidence> = {
+  name: 'instances',
+  defines: [INSTANCES_PROBLEM],
+  run: (evidence) => checkMinimumInstances(evidence, evidence.notes.minimums),
+};
+
+const UNKNOWN_PROBLEM = {
+  name: 'unknown',
+  kind: 'service',
+  needs: [],
+  when: 'a check lacks the evidence that it needs, and no other problem explains why',
+  alert: 'EvidenceIsMissing',
+  summary: 'Some health checks cannot read @.',
+} as const satisfies ProblemDefinition;
+
+export const missingVitalsCheck: HealthCheck<BusEvidence> = {
+  name: 'unknown',
+  defines: [UNKNOWN_PROBLEM],
+  run: checkMissingVitals,
+};
+
+const READY_PROBLEM = {
+  name: 'ready',
+  kind: 'service',
+  needs: ['vitals'],
+  limits: { forMs: 15_000 },
+  when: 'a process is running, but has not been ready for {forMs}. This is urgent if no other process of the service is ready',
+  alert: 'ServiceIsNotReady',
+  summary: '@ is running but not ready.',
+} as const satisfies ProblemDefinition;
+
+export const readinessCheck: HealthCheck<BusEvidence> = {
+  name: 'ready',
+  defines: [READY_PROBLEM],
+  run: ({ vitals }) => checkReadiness(vitals),
+};
+
+export const CLOCK_PROBLEM = {
+  name: 'clock',
+  kind: 'service',
+  needs: ['vitals'],
+  limits: { skewMs: 2000, urgentMs: 30_000 },
+  when: "a host's clock differs from the others by more than {skewMs}. This is urgent above {urgentMs}",
+  alert: 'ClockIsWrong',
+  summary: 'The clock of @ disagrees with the other hosts.',
+} as const satisfies ProblemDefinition;
+
+export const clockSkewCheck: HealthCheck<BusEvidence> = {
+  name: 'clock',
+  defines: [CLOCK_PROBLEM],
+  run: ({ vitals, vitalsWindowMs }) => checkHostClockSkew(vitals, vitalsWindowMs),
+};
 
 type Processes = { services: readonly { name: string }[]; vitals: readonly Vitals[] };
 
@@ -43,7 +105,9 @@ export function checkMinimumInstances(
     const title = `${service} has ${running} of its ${minimum} processes`;
     const detail = `Run "kubectl describe pods -l app.kubernetes.io/name=${service}" to see why. To run fewer, lower "instances" in colonnade.yaml.`;
     const part = service as PartName;
-    return [{ check: 'instances', part, about: service, problem: { urgency: 'soon', title, detail } }];
+    return [
+      { check: INSTANCES_PROBLEM.name, part, about: service, problem: { urgency: 'soon', title, detail } },
+    ];
   });
 }
 
@@ -64,7 +128,7 @@ export function checkReadiness(
 ): HealthFinding[] {
   const listPersistentFailures = ({ unready = [] }: Pick<Vitals, 'unready'>) =>
     unready.filter(
-      ({ check, for_ms }) => for_ms >= HEALTH_CHECKS.ready.limits.forMs && !REPORTED_ELSEWHERE.has(check),
+      ({ check, for_ms }) => for_ms >= READY_PROBLEM.limits.forMs && !REPORTED_ELSEWHERE.has(check),
     );
   return Array.from(Map.groupBy(vitals, ({ service }) => service)).flatMap(
     ([service, reports]): HealthFinding[] => {
@@ -79,7 +143,7 @@ export function checkReadiness(
         title: `${service} on ${hosts} is running but not ready`,
         detail: `Check its log. Cause: ${[...causes].join('; ')}`,
       } as const;
-      return [{ check: 'ready', part: service as PartName, about: service, problem }];
+      return [{ check: READY_PROBLEM.name, part: service as PartName, about: service, problem }];
     },
   );
 }
@@ -99,7 +163,7 @@ export function checkHostClockSkew(
   const low = sorted[(sorted.length - 1) >> 1] ?? 0;
   const high = sorted[sorted.length >> 1] ?? 0;
   const median = Date.now() < (low + high) / 2 ? low : high;
-  const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
+  const { skewMs, urgentMs } = CLOCK_PROBLEM.limits;
   return Array.from(clocks).flatMap(([host, clockMs]): HealthFinding[] => {
     const offsetMs = Math.abs(clockMs - median);
     if (offsetMs - windowMs <= skewMs) return [];
@@ -109,6 +173,6 @@ export function checkHostClockSkew(
       detail:
         "Salt's requests, grants and tokens carry times, so a wrong clock makes them fail. Synchronize every host's clock with NTP.",
     } as const;
-    return [{ check: 'clock', about: host, problem }];
+    return [{ check: CLOCK_PROBLEM.name, about: host, problem }];
   });
 }

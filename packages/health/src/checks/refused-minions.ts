@@ -1,22 +1,34 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { describeHealthProblem, HEALTH_CHECKS, type HealthFinding, LIMITS } from '@colonnade/contracts';
+import { describeHealthProblem, LIMITS } from '@colonnade/contracts';
 import type { RefusedMinion } from '@colonnade/estate-store';
-import { readClock } from '../minions/states/record.ts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS } from '../time.ts';
 import { describeMinionLimitFix } from './limits.ts';
 
-const { failingMs, recentMs, pastMs } = HEALTH_CHECKS.unregistered.limits;
+const UNREGISTERED_PROBLEM = {
+  name: 'unregistered',
+  kind: 'service',
+  needs: ['store'],
+  limits: { failingMs: 60_000, recentMs: 7_200_000, pastMs: DAY_MS },
+  when: 'a new minion got no pillar within {recentMs}, and either its master is full or it has kept failing for {failingMs}. Other failures, and minions that their master is set to refuse, are listed under `warnings` for {pastMs}',
+  alert: 'NewMinionsGetNoPillar',
+  summary: 'New minions of master @ get no pillar.',
+} as const satisfies ProblemDefinition;
+
+const { failingMs, recentMs, pastMs } = UNREGISTERED_PROBLEM.limits;
 const MAX_LISTED_CAUSES = 5;
 
-export const refusedUnregisteredMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
+export const refusedUnregisteredMinionsCheck: HealthCheck = {
   name: 'unregistered',
+  defines: [UNREGISTERED_PROBLEM],
   part: 'masters',
-  needs: ['store'],
+  skipWithout: ['store'],
   async run(evidence) {
-    const { incarnation } = await readClock(evidence.store);
+    if (evidence.fleet === undefined) return undefined;
+    const { incarnation, masters } = evidence.fleet;
     const findings: HealthFinding[] = [];
-    for (const master of evidence.fleet?.masters ?? [])
-      findings.push(...(await checkMaster(evidence, incarnation, master)));
+    for (const master of masters) findings.push(...(await checkMaster(evidence, incarnation, master)));
     return findings;
   },
 };
@@ -36,7 +48,7 @@ async function checkMaster(
   const title = `New minions of the master ${master} get no pillar`;
   const advice = new Set(refused.map((minion) => getAdvice(master, minion, isFull)));
   const detail = `${describeRefusals(refused)}. ${[...advice].join(' ')}`;
-  const finding = { check: 'unregistered', about: master } as const;
+  const finding = { check: UNREGISTERED_PROBLEM.name, about: master } as const;
   if (refused.some((minion) => isFailing(minion, isFull)))
     return [{ ...finding, problem: { urgency: 'now', title, detail } }];
   return [{ ...finding, warning: describeHealthProblem({ title, detail }) }];

@@ -1,12 +1,11 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { formatQuantity, LIMITS, minionEnv } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
 
 const WARNING_WINDOW_MS = 14 * 86_400_000;
 const MAX_LISTED_MINIONS = 5;
 
-export const rekeyedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
+export const rekeyedMinionsCheck: HealthCheck = {
   name: 'rekeyed',
   part: 'masters',
   warnsWhen:

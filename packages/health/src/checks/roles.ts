@@ -1,8 +1,15 @@
-import { buildUnresponsiveFinding, type HealthFinding } from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import { buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
+
+export const eventsRoleCheck: HealthCheck = {
+  name: 'service',
+  part: 'pillar-api',
+  run: checkMissingEventsRole,
+};
 
 /** Reports that every pillar-api leaves events to another. */
-export function checkMissingEventsRole({ config, vitals, pinged }: HealthEvidence): HealthFinding[] {
+function checkMissingEventsRole({ config, vitals, pinged }: HealthEvidence): HealthFinding[] {
   const apis = vitals.filter(({ service }) => service === 'pillar-api');
   // A process whose vitals came too late may be the one that delivers.
   const hasAllVitals = apis.length >= Math.max(1, pinged.filter((name) => name === 'pillar-api').length);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkOwnCertificates } from '@colonnade/bus/check-expiry';
-import { checkSourceCertificateExpiry, checkTlsRotation } from './check-rotation.ts';
+import { checkOwnCertificates } from './own-certificates.ts';
+import { checkSourceCertificateExpiry, checkTlsRotation } from './rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {
   const check = (status: 'True' | 'False', reason: string) => {

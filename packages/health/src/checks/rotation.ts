@@ -1,12 +1,50 @@
-import { checkExpiry } from '@colonnade/bus/check-expiry';
-import {
-  buildMissingEvidenceFinding,
-  HEALTH_CHECKS,
-  type HealthFinding,
-  type IngressTlsReport,
-  type Vitals,
-} from '@colonnade/contracts';
-import type { HealthEvidence } from './evidence.ts';
+import type { IngressTlsReport, Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import { checkExpiry } from '../expiry.ts';
+import { buildMissingEvidenceFinding, type HealthFinding } from '../findings.ts';
+import { DAY_MS } from '../time.ts';
+
+const INGRESS_WARNING_MS = 21 * DAY_MS;
+
+const ROTATION_PROBLEM = {
+  name: 'rotation',
+  kind: 'certificate',
+  needs: ['tls-rotator'],
+  limits: { unfinishedMs: 3_600_000 },
+  when: 'an IngressTLS is [`Degraded`](../automation/tls-rotation.md#status), or has been unfinished for {unfinishedMs}, which raises `TlsRotationStuck` instead. `health` ignores one that is paused or waiting for its certificate to become valid. If `Degraded` has the reason `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
+  alert: 'TlsRotationNeedsYou',
+  summary: 'The rotation of @ waits for a person.',
+  rule: {
+    expr: 'colonnade_tls_condition{type="Degraded"} == 1 unless ignoring (type) colonnade_tls_certificate_urgent_seconds > time()',
+    label: 'ingresstls',
+    severity: 'critical',
+    runbook: 'docs/operate/troubleshooting.md#tls-rotation',
+  },
+} as const satisfies ProblemDefinition;
+
+export const INGRESS_CERTIFICATE_PROBLEM = {
+  name: 'ingress_certificate',
+  kind: 'certificate',
+  needs: ['tls-rotator'],
+  limits: { leftMs: INGRESS_WARNING_MS, leftShare: 0.25, urgentMs: 7 * DAY_MS, urgentShare: 0.1 },
+  when: 'a certificate in the source that tls-rotator last accepted has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}',
+  alert: 'CertificateExpires',
+  summary: 'The certificate of @ expires within 21 days.',
+  rule: {
+    expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_WARNING_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
+    label: 'ingresstls',
+    severity: 'warning',
+    runbook: 'docs/automation/tls-rotation.md',
+  },
+} as const satisfies ProblemDefinition;
+
+export const tlsRotationsCheck: HealthCheck = {
+  name: 'rotation',
+  part: 'tls-rotator',
+  defines: [ROTATION_PROBLEM, INGRESS_CERTIFICATE_PROBLEM],
+  run: checkTlsRotations,
+};
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNING_REASONS = new Set([
@@ -20,7 +58,7 @@ const WARNING_REASONS = new Set([
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 
-export function checkTlsRotations({ tls, vitals }: HealthEvidence): HealthFinding[] {
+function checkTlsRotations({ tls, vitals }: HealthEvidence): HealthFinding[] {
   const { items = [], leader } = tls ?? {};
   const findings = [
     ...items.flatMap((report) => checkSourceCertificateExpiry(report, vitals)),
@@ -40,7 +78,7 @@ export function checkTlsRotation({
   name,
   conditions,
 }: Pick<IngressTlsReport, 'name' | 'conditions'>): HealthFinding {
-  const finding = { check: 'rotation', about: name } as const;
+  const finding = { check: ROTATION_PROBLEM.name, about: name } as const;
   const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
   // Certificate expiration has its own check.
   if (degraded === undefined || degraded.reason === 'ExpiresSoon')
@@ -57,7 +95,7 @@ function findUnfinished(name: string, conditions: IngressTlsReport['conditions']
   if (ready === undefined || PLANNED_WAITS.has(ready.reason)) return undefined;
   // `Ready` stays false when a planned wait ends, so only the nodes' condition shows when the rollout began.
   const { since } = findUnmet('APIServersRotated') ?? ready;
-  if (Date.now() - Date.parse(since) < HEALTH_CHECKS.rotation.limits.unfinishedMs) return undefined;
+  if (Date.now() - Date.parse(since) < ROTATION_PROBLEM.limits.unfinishedMs) return undefined;
   const title = `The rotation of ${name} has been unfinished since ${since}: ${ready.reason}`;
   return { urgency: 'soon', title, detail: 'Run "colonnade tls status" to see what it is waiting for.' };
 }
@@ -76,9 +114,10 @@ export function checkSourceCertificateExpiry(
   const stages = vitals
     .flatMap(({ expiry_stages = [] }) => expiry_stages)
     .find((candidate) => candidate.name === name);
-  const urgentAtMs = stages?.urgent_at_ms ?? expiresAtMs - HEALTH_CHECKS.ingress_certificate.limits.urgentMs;
+  const urgentAtMs = stages?.urgent_at_ms ?? expiresAtMs - INGRESS_CERTIFICATE_PROBLEM.limits.urgentMs;
   return [
-    checkExpiry('ingress_certificate', name, expiresAtMs, {
+    checkExpiry(INGRESS_CERTIFICATE_PROBLEM, name, expiresAtMs, {
+      detail: 'Put a newer certificate into its source Secret.',
       ...(stages && { warnAtMs: stages.warn_at_ms }),
       urgentAtMs,
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkExtraSaltBoxListeners } from './check-salt-box.ts';
+import { checkExtraSaltBoxListeners } from './salt-box.ts';
 
 const buildVitals = (salt_box_subscribers: number) => ({ salt_box_subscribers });
 

@@ -1,12 +1,31 @@
-import {
-  buildUnresponsiveFinding,
-  formatQuantity,
-  type HealthFinding,
-  type Vitals,
-} from '@colonnade/contracts';
+import { formatQuantity, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import { buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
+
+export const saltBoxRedisCheck: HealthCheck = {
+  name: 'service',
+  part: 'pillar-merger',
+  run: ({ vitals }) => checkSaltBoxRedisFailures(vitals),
+};
+
+const SALT_BOX_PROBLEM = {
+  name: 'salt_box',
+  kind: 'service',
+  needs: ['vitals'],
+  when: "[Salt.Box's channel](../salt/salt-box.md#answer-a-saltbox-master) has more subscribers than there are mergers, so minions can get Salt.Box's old pillars",
+  alert: 'SaltBoxStillAnswers',
+  summary: 'Something other than pillar-merger is listening on @.',
+} as const satisfies ProblemDefinition;
+
+export const saltBoxListenersCheck: HealthCheck = {
+  name: 'salt_box',
+  part: 'pillar-merger',
+  defines: [SALT_BOX_PROBLEM],
+  run: ({ vitals }) => checkExtraSaltBoxListeners(vitals),
+};
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
-export function checkSaltBoxRedisFailures(
+function checkSaltBoxRedisFailures(
   vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[],
 ): HealthFinding[] {
   const failing = vitals.filter((report) => report.salt_box_fault !== undefined);
@@ -30,5 +49,7 @@ export function checkExtraSaltBoxListeners(
   if (subscribers <= mergers) return [];
   const title = 'Salt.Box may still be answering pillar requests';
   const detail = `Its channel has ${subscribers} subscribers but only ${formatQuantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting, hung or older than 0.4.0 also counts as an extra subscriber.`;
-  return [{ check: 'salt_box', about: "Salt.Box's channel", problem: { urgency: 'now', title, detail } }];
+  return [
+    { check: SALT_BOX_PROBLEM.name, about: "Salt.Box's channel", problem: { urgency: 'now', title, detail } },
+  ];
 }

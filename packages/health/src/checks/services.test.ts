@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkMultipleHookRunnerLeaders, checkUnresponsiveServices } from './check-services.ts';
+import { checkMultipleHookRunnerLeaders, checkUnresponsiveServices } from './services.ts';
 
 const placeOnHost = (host: string, ...services: string[]) => services.map((service) => ({ service, host }));
 const HOST_A = placeOnHost('a', 'audit-sink', 'pillar-api', 'hook-runner');

@@ -1,12 +1,51 @@
-import {
-  buildUnresponsiveFinding,
-  type EvidenceSource,
-  type HealthFinding,
-  type PartName,
-  pluralize,
-  type Vitals,
-} from '@colonnade/contracts';
-import type { ProcessPlacement } from '../deploy-metadata.ts';
+import type { ProcessPlacement } from '@colonnade/bus';
+import { type PartName, pluralize, type Vitals } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { BusEvidence } from '../evidence.ts';
+import type { EvidenceSource } from '../evidence-sources.ts';
+import { buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
+
+export const SERVICE_PROBLEM = {
+  name: 'service',
+  kind: 'service',
+  needs: ['nats'],
+  limits: { inboxMissingMs: 30_000 },
+  when: "any of these is true:<br>• a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding<br>• there are subscriptions but no exchange<br>• an inbox has been missing for {inboxMissingMs}<br>• a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out)<br>• a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+  alert: 'PartDoesNotAnswer',
+  summary: '@ is not responding.',
+} as const satisfies ProblemDefinition;
+
+const HOST_PROBLEM = {
+  name: 'host',
+  kind: 'service',
+  needs: ['vitals', 'streams'],
+  when: "a host or one of its services isn't responding. `health` lists what has stopped, and marks it urgent if no other host does that work. This check covers only hosts managed by `colonnade deploy`",
+  alert: 'HostLacksServices',
+  summary: 'Services on host @ are not responding.',
+} as const satisfies ProblemDefinition;
+
+export const unresponsiveServicesCheck: HealthCheck<BusEvidence> = {
+  name: 'service',
+  defines: [SERVICE_PROBLEM, HOST_PROBLEM],
+  run: (evidence) =>
+    checkUnresponsiveServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
+};
+
+const LEADERS_PROBLEM = {
+  name: 'leaders',
+  kind: 'service',
+  needs: ['vitals'],
+  when: 'more than one hook-runner is acting as leader, so minions can miss refreshes or get outdated pillars',
+  alert: 'SeveralLeaders',
+  summary: 'More than one @ is acting as leader.',
+} as const satisfies ProblemDefinition;
+
+export const multipleLeadersCheck: HealthCheck<BusEvidence> = {
+  name: 'leaders',
+  part: 'hook-runner',
+  defines: [LEADERS_PROBLEM],
+  run: ({ vitals }) => checkMultipleHookRunnerLeaders(vitals),
+};
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
@@ -134,7 +173,11 @@ function checkHost(
         detail: `${effects.join(' ')} Run "colonnade doctor" to see why.`,
       };
   return [
-    { check: 'host', about: host, problem: { urgency: stopped.length > 0 ? 'now' : 'soon', ...description } },
+    {
+      check: HOST_PROBLEM.name,
+      about: host,
+      problem: { urgency: stopped.length > 0 ? 'now' : 'soon', ...description },
+    },
   ];
 }
 
@@ -159,5 +202,5 @@ export function checkMultipleHookRunnerLeaders(running: readonly Process[]): Hea
   const title = `${leaders.length} hook-runners lead at once, on ${hosts}`;
   const detail =
     'Each sees only some of the changes, so minions can miss refreshes or get outdated pillars. Stop all but one. To add a standby, use "instances" in colonnade.yaml.';
-  return [{ check: 'leaders', about: 'hook-runner', problem: { urgency: 'now', title, detail } }];
+  return [{ check: LEADERS_PROBLEM.name, about: 'hook-runner', problem: { urgency: 'now', title, detail } }];
 }

@@ -1,12 +1,29 @@
-import type { HealthFinding } from '@colonnade/contracts';
-import { toIsoTime } from '../estate/view-fields.ts';
-import type { HealthEvidence } from './evidence.ts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+import { toIsoTime } from '../time.ts';
+
+const SILENT_MASTER_PROBLEM = {
+  name: 'silent_master',
+  kind: 'service',
+  needs: ['store'],
+  when: "a master with minions hasn't received a pillar for `MASTER_SILENCE_S` (a day by default), because it has stopped asking or is being refused",
+  alert: 'MasterIsSilent',
+  summary: 'Master @ has stopped requesting pillars.',
+} as const satisfies ProblemDefinition;
+
+export const silentMastersCheck: HealthCheck = {
+  name: 'silent_master',
+  part: 'masters',
+  defines: [SILENT_MASTER_PROBLEM],
+  run: checkSilentMasters,
+};
 
 /**
  * Finds masters that have minions but have not received a pillar for too long. Salt skips a pillar module that it
  * cannot find, so this silence is the only sign that minions are missing their pillars.
  */
-export async function checkSilentMasters({ store, fleet, config }: HealthEvidence): Promise<HealthFinding[]> {
+async function checkSilentMasters({ store, fleet, config }: HealthEvidence): Promise<HealthFinding[]> {
   if (!fleet?.canMergersReport || config.masterSilenceS === 0) return [];
   const { masters, reports, nowMs } = fleet;
   const findings: HealthFinding[] = [];
@@ -23,5 +40,5 @@ function toSilenceFinding(master: string, sinceMs: number): HealthFinding {
   const title = `The master ${master} has not received a pillar since ${toIsoTime(sinceMs)}`;
   const detail =
     'It has stopped asking, or is being refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and check the log of pillar-merger. If the master is just idle, raise MASTER_SILENCE_S.';
-  return { check: 'silent_master', about: master, problem: { urgency: 'soon', title, detail } };
+  return { check: SILENT_MASTER_PROBLEM.name, about: master, problem: { urgency: 'soon', title, detail } };
 }

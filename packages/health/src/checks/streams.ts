@@ -1,13 +1,12 @@
+import type { ConsumerLag, ProcessPlacement, StreamStatus } from '@colonnade/bus';
+import { findStalledStreams } from '@colonnade/bus/ack-tracker';
 import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
   CONSUMERS,
   EVENTS_STREAM,
-  formatPercentFull,
   formatQuantity,
   getStreamCapacityAdvice,
-  HEALTH_CHECKS,
-  type HealthFinding,
   KMS_STATE_STREAM,
   KMS_USED_GRANTS_STREAM,
   LIMITS,
@@ -20,14 +19,103 @@ import {
   TASK_STATES_STREAM,
   type Vitals,
 } from '@colonnade/contracts';
-import { findStalledStreams } from '../ack-tracker.ts';
-import type { ProcessPlacement } from '../deploy-metadata.ts';
-import type { ConsumerLag, StreamStatus } from '../inspect.ts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { BusEvidence, HealthEvidence, ServiceEventBacklog } from '../evidence.ts';
+import { STREAM_DEPENDENTS } from '../evidence-sources.ts';
+import { buildUnresponsiveFinding, formatPercentFull, type HealthFinding, TRY_AGAIN } from '../findings.ts';
+
+const PROVISIONED_PROBLEM = {
+  name: 'provisioned',
+  kind: 'stream',
+  needs: ['streams'],
+  when: 'a NATS stream or reader is missing',
+  alert: 'StreamIsMissing',
+  summary: '@ is missing from NATS.',
+} as const satisfies ProblemDefinition;
+
+export const provisionedStreamsCheck: HealthCheck<BusEvidence> = {
+  name: 'provisioned',
+  part: 'nats',
+  skipWithout: ['streams'],
+  defines: [PROVISIONED_PROBLEM],
+  run: ({ streams, consumers }) => checkStreamsProvisioned(streams, consumers),
+};
+
+const STORING_PROBLEM = {
+  name: 'storing',
+  kind: 'stream',
+  needs: ['vitals', 'streams'],
+  when: "a stream isn't acknowledging messages. After its disk fills up, nats-server stays in this state until you restart it",
+  alert: 'NatsStoresNothing',
+  summary: 'NATS cannot store messages in @.',
+} as const satisfies ProblemDefinition;
+
+export const stalledStreamsCheck: HealthCheck<BusEvidence> = {
+  name: 'storing',
+  part: 'nats',
+  defines: [STORING_PROBLEM],
+  run: ({ streams, vitals }) => checkStalledStreams(streams, vitals),
+};
+
+const COPIES_PROBLEM = {
+  name: 'copies',
+  kind: 'stream',
+  needs: ['streams'],
+  when: 'a NATS or exchange server is missing its copies of streams',
+  alert: 'CopiesAreLost',
+  summary: 'Stream replicas are missing from the @.',
+} as const satisfies ProblemDefinition;
+
+export const streamReplicasCheck: HealthCheck<BusEvidence> = {
+  name: 'copies',
+  part: 'nats',
+  defines: [COPIES_PROBLEM],
+  run: (evidence) => checkUnreachableReplicas('NATS server', evidence.streams, evidence.lostHosts),
+};
+
+export const STREAM_PROBLEM = {
+  name: 'stream',
+  kind: 'stream',
+  needs: ['streams'],
+  limits: { usedShare: 0.7, auditShare: 0.1, doctorShare: 0.8 },
+  when: 'a stream that refuses messages when full has reached {usedShare}. For `AUDIT`, which is normally almost empty, the threshold is {auditShare}, and `health` estimates when it will be full. For `EVENTS_EXTERNAL`, only unhandled events count. The problem becomes urgent near 80%, because that is the most that one service can use. `doctor` fails above {doctorShare}',
+  alert: 'StreamFills',
+  summary: 'The stream @ is filling up.',
+} as const satisfies ProblemDefinition;
+
+export const streamUsageCheck: HealthCheck = {
+  name: 'stream',
+  part: 'nats',
+  defines: [STREAM_PROBLEM],
+  run: ({ streams, unhandled }) => checkStreamUsage(streams, unhandled),
+};
+
+export const unresponsiveStreamCheck: HealthCheck = {
+  name: 'service',
+  part: 'nats',
+  run: checkUnresponsiveStream,
+};
+
+const READER_PROBLEM = {
+  name: 'reader',
+  kind: 'stream',
+  needs: ['streams'],
+  when: 'a reader has a backlog and nothing is consuming it, or its oldest message is over the limit of `waiting`',
+  alert: 'ReaderIsBehind',
+  summary: 'The reader @ has stopped, or is far behind.',
+} as const satisfies ProblemDefinition;
+
+export const absentReadersCheck: HealthCheck = {
+  name: 'reader',
+  defines: [READER_PROBLEM],
+  run: (evidence) =>
+    checkAbsentReaders(evidence.consumers, evidence.silent, evidence.notes.placement, evidence.lostHosts),
+};
 
 /** Above this fraction, the next message may not fit. */
 const FULL_SHARE = 0.95;
 /** AUDIT has a lower threshold, because it is normally almost empty and replacing a lost host can take days. */
-const { usedShare: WARNING_SHARE, auditShare: AUDIT_WARNING_SHARE } = HEALTH_CHECKS.stream.limits;
+const { usedShare: WARNING_SHARE, auditShare: AUDIT_WARNING_SHARE } = STREAM_PROBLEM.limits;
 const HOUR_MS = 3_600_000;
 /** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
 const MAX_SERVICE_SHARE = 0.79;
@@ -50,9 +138,6 @@ const FULL_STREAM_ADVICE: Readonly<Record<string, string>> = {
     'When it is full, minions cannot share files. Raise SHARED_FILES_MAX_MIB for "node lib/provision.cjs streams", or streams.shared_files_mib in colonnade.yaml.',
 };
 
-/** The slowest reader's backlog of service events, which is the only space that cannot be freed. */
-export type ServiceEventBacklog = { reader: string; bytes: number };
-
 type StreamUsage = Pick<StreamStatus, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
 
 /** Checks the usage of every stream that rejects messages when full. */
@@ -68,15 +153,15 @@ export function checkStreamUsage(
     const isServiceEvents = name === SERVICE_EVENTS_STREAM;
     const usedBytes = isServiceEvents ? backlog?.bytes : bytes;
     if (usedBytes === undefined) return [];
-    const used = usedBytes / maxBytes;
-    const title = `The stream ${name} is ${formatPercentFull(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
+    const usedShare = usedBytes / maxBytes;
+    const title = `The stream ${name} is ${formatPercentFull(usedShare)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
     const isFull = isServiceEvents
-      ? used + LIMITS.serviceEventBytes / maxBytes >= MAX_SERVICE_SHARE
-      : used >= FULL_SHARE;
+      ? usedShare + LIMITS.serviceEventBytes / maxBytes >= MAX_SERVICE_SHARE
+      : usedShare >= FULL_SHARE;
     const detail = isAudit && !isFull ? `${describeTimeLeft(stream)}${advice}` : advice;
     const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
-    const isFilling = used >= (isAudit ? AUDIT_WARNING_SHARE : WARNING_SHARE);
-    return [{ check: 'stream', about: name, used, problem: isFilling ? problem : undefined }];
+    const isFilling = usedShare >= (isAudit ? AUDIT_WARNING_SHARE : WARNING_SHARE);
+    return [{ check: STREAM_PROBLEM.name, about: name, usedShare, problem: isFilling ? problem : undefined }];
   });
 }
 
@@ -93,7 +178,7 @@ function describeTimeLeft({ bytes, maxBytes, firstAtMs }: StreamUsage): string {
 }
 
 /** Reports the required streams and readers that are missing from NATS. */
-export function checkStreamsProvisioned(
+function checkStreamsProvisioned(
   streams: readonly StreamStatus[],
   readers: readonly ConsumerLag[],
 ): HealthFinding[] {
@@ -107,7 +192,7 @@ export function checkStreamsProvisioned(
   ]
     .filter((name) => !existingNames.has(name))
     .map((name) => ({
-      check: 'provisioned',
+      check: PROVISIONED_PROBLEM.name,
       about: name,
       problem: {
         urgency: 'now',
@@ -117,12 +202,9 @@ export function checkStreamsProvisioned(
     }));
 }
 
-export function checkStalledStreams(
-  streams: readonly StreamStatus[],
-  vitals: readonly Vitals[],
-): HealthFinding[] {
+function checkStalledStreams(streams: readonly StreamStatus[], vitals: readonly Vitals[]): HealthFinding[] {
   return findStalledStreams(streams, vitals).map((name) => ({
-    check: 'storing',
+    check: STORING_PROBLEM.name,
     about: name,
     problem: { urgency: 'now', title: `NATS stores nothing in ${name}`, detail: RESTART_NATS_ADVICE },
   }));
@@ -143,7 +225,7 @@ export function checkUnreachableReplicas(
     (server) => server,
   );
   return Array.from(missingByServer, ([server, { length }]) => ({
-    check: 'copies',
+    check: COPIES_PROBLEM.name,
     about: `${kind} ${server}`,
     problem: {
       urgency: 'soon',
@@ -189,7 +271,7 @@ export function checkAbsentReaders(
     const about = formatReaderName(reader);
     return [
       {
-        check: 'reader',
+        check: READER_PROBLEM.name,
         part: getInstallationPartForReader(about),
         about,
         problem: { urgency: 'soon', ...description },
@@ -205,3 +287,9 @@ export function getInstallationPartForReader(reader: string): PartName {
 }
 
 const formatReaderName = ({ stream, name }: Pick<ConsumerLag, 'stream' | 'name'>) => `${stream}/${name}`;
+
+function checkUnresponsiveStream({ storageFailure }: HealthEvidence): HealthFinding[] {
+  if (storageFailure === undefined) return [];
+  const detail = `${storageFailure}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
+  return [buildUnresponsiveFinding('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
+}

@@ -1,18 +1,15 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { getStreamCapacityAdvice, parseEventSubject, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import { hasPatternForService } from '../subscriptions/readers.ts';
-import { sampleBytesAfter } from './backlogs.ts';
-import type { HealthEvidence } from './evidence.ts';
+import { getStreamCapacityAdvice, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { HealthCheck } from '../check.ts';
 
 const WARNING_RATIO = 0.1;
 /** Only the subscribers that are furthest behind are measured, because each takes several reads. */
 const MAX_MEASURED_SUBSCRIBERS = 10;
 
-export const subscriberBacklogCheck: RunnableHealthCheck<HealthEvidence> = {
+export const subscriberBacklogCheck: HealthCheck = {
   name: 'filling_subscriber',
   part: 'exchange',
   warnsWhen: `the events that are kept for one subscriber fill ${WARNING_RATIO * 100}% of \`${SERVICE_EVENTS_STREAM}\``,
-  async run({ bus, streams, subscribers, unhandled }) {
+  async run({ streams, subscribers, unhandled, estimateKeptBytes }) {
     const stream = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
     if (stream === undefined || (unhandled?.bytes ?? 0) / stream.maxBytes < WARNING_RATIO) return [];
     const slowestFirst = (subscribers?.positions ?? []).toSorted(
@@ -22,9 +19,8 @@ export const subscriberBacklogCheck: RunnableHealthCheck<HealthEvidence> = {
       .slice(0, MAX_MEASURED_SUBSCRIBERS)
       .map(async ({ subscriber, handledUntil }) => {
         if (subscriber === undefined) return [];
-        const isKept = (subject: string) =>
-          hasPatternForService(subscriber.wants.events, parseEventSubject(subject).service ?? '');
-        const share = (await sampleBytesAfter(bus, stream, handledUntil(), isKept)) / stream.maxBytes;
+        const share =
+          (await estimateKeptBytes(stream, handledUntil(), subscriber.wants.events)) / stream.maxBytes;
         return share < WARNING_RATIO
           ? []
           : [{ about: subscriber.service, warning: describeBacklog(subscriber.service, share) }];

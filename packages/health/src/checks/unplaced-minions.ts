@@ -1,17 +1,15 @@
-import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
-import { createUnplacedCheck } from '../minions/unplaced.ts';
-import type { HealthEvidence } from './evidence.ts';
-import { createExportStoppedMinionFinder, type ExportStoppedMinion } from './stopped-minions.ts';
+import type { HealthCheck } from '../check.ts';
+import type { ExportStoppedMinion } from '../evidence.ts';
 
 /** A stop becomes a problem, under `merges`, only when it has failed a request. */
-export const incompletelyExportedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
+export const incompletelyExportedMinionsCheck: HealthCheck = {
   name: 'unplaced',
-  needs: ['store'],
+  skipWithout: ['store'],
   warnsWhen:
     'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
-  async run({ getOrCreate }) {
-    const { warnings = [] } = await getOrCreate(createUnplacedCheck)();
-    const causes = Map.groupBy(await getOrCreate(createExportStoppedMinionFinder)(), describeStop);
+  async run({ findUnplacedMinions, findStoppedMinions }) {
+    const { warnings = [] } = await findUnplacedMinions();
+    const causes = Map.groupBy(await findStoppedMinions(), describeStop);
     const stops = Array.from(causes, ([cause, minions]) => `${cause}: ${formatMinions(minions)}.`);
     const warning = [...warnings, ...stops.sort()].join(' ');
     return warning === '' ? [] : [{ about: 'minions', permission: 'estate:read', warning }];

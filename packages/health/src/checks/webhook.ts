@@ -1,7 +1,24 @@
-import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
-import { toIsoTime } from '../estate/view-fields.ts';
-import { isAllowedOrigin } from '../subscriptions/webhook.ts';
-import { isWebhookPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
+import type { ProblemDefinition } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+import { toIsoTime } from '../time.ts';
+
+export const WEBHOOK_PROBLEM = {
+  name: 'webhook',
+  kind: 'stream',
+  needs: ['store', 'exchange'],
+  limits: { failingMs: 300_000, waitMs: 120_000 },
+  when: "a subscriber's webhook isn't in `WEBHOOK_ORIGINS`, has been failing for {failingMs}, or is paused for {failingMs} or more. It is also reported, but not as urgent, if it fails while an event has been waiting for {waitMs}",
+  alert: 'WebhookFails',
+  summary: 'The webhook of @ is not receiving events.',
+} as const satisfies ProblemDefinition;
+
+export type WebhookStatus = {
+  isAllowed: boolean;
+  isPaused: boolean;
+  pausedUntilMs?: number | undefined;
+  failingSinceMs?: number | undefined;
+  error?: { atMs: number } | undefined;
+};
 
 /**
  * Reports a webhook that is not receiving events. Only admins may see its URL and errors, so the problem includes
@@ -10,27 +27,26 @@ import { isWebhookPaused, type WebhookState } from '../subscriptions/webhook-sta
  */
 export function checkWebhookDelivery(
   about: string,
-  state: WebhookState,
+  state: WebhookStatus,
   oldestAtMs: number | undefined,
-  origins: readonly string[] | undefined,
 ): HealthFinding[] {
   const toFindings = (symptom: string, detail: string, urgency: 'now' | 'soon' = 'now'): HealthFinding[] => [
     {
-      check: 'webhook',
+      check: WEBHOOK_PROBLEM.name,
       about,
       problem: { urgency, title: `The webhook of ${about} ${symptom}`, detail },
     },
   ];
   const getCommand = `"colonnade subscription get ${about}"`;
-  if (!isAllowedOrigin(state.url, origins))
+  if (!state.isAllowed)
     return toFindings(
       'is not allowed',
       `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${getCommand} shows its URL.`,
     );
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
-  const { failingMs, waitMs } = HEALTH_CHECKS.webhook.limits;
-  if (isWebhookPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
+  const { failingMs, waitMs } = WEBHOOK_PROBLEM.limits;
+  if (state.isPaused && pausedUntilMs - failingSinceMs >= failingMs)
     return toFindings(
       `is paused until ${toIsoTime(pausedUntilMs)}`,
       `Run ${getCommand} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,

@@ -1,4 +1,5 @@
-import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
+import { HOOK_PROBLEM } from '@colonnade/health';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { type ProcessIdentity, readProcessStartTime } from '../run/process.ts';
 import {
@@ -241,7 +242,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         .map(toRunRecord),
     findUnresolved(event) {
       if (healthyEvents.has(event)) return [];
-      const row = db.get<RunRow>(DECISIVE_RUN_SQL, event, nowMs() - HEALTH_CHECKS.hook.limits.pastMs);
+      const row = db.get<RunRow>(DECISIVE_RUN_SQL, event, nowMs() - HOOK_PROBLEM.limits.pastMs);
       if (row?.status === 'error') return [toRunRecord(row)];
       healthyEvents.add(event);
       return [];

@@ -1,10 +1,6 @@
-import {
-  formatQuantity,
-  getRolePermissions,
-  type HealthFinding,
-  type SignInSettings,
-} from '@colonnade/contracts';
+import { getRolePermissions, type SignInSettings } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
+import type { StuckProtection } from '@colonnade/health';
 import { API_TOKEN_NAME_PREFIX, CI_USER_PREFIX } from '@colonnade/identity';
 import { isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { getTokenHolder } from '../auth/person.ts';
@@ -21,20 +17,14 @@ type Issuers = { signInSettings: SignInSettings | undefined; hasBearerTokens: bo
 export async function findStuckProtections(
   store: Pick<EstateStore, 'listProtections' | 'listTokens'>,
   issuers: Issuers,
-): Promise<HealthFinding[]> {
+): Promise<StuckProtection[]> {
   const protections = await store.listProtections();
   const tokens = protections.length === 0 ? [] : await store.listTokens();
-  return protections.flatMap((protection): HealthFinding[] => {
+  return protections.flatMap((protection): StuckProtection[] => {
     const { id, approvals } = protection;
     const usable = countApprovers(protection, tokens, issuers);
     if (usable >= approvals) return [];
-    const title = `The protection ${id} needs ${formatQuantity(approvals, 'approval')}, but has ${formatQuantity(usable, 'usable approver')}`;
-    const requirement =
-      issuers.signInSettings?.people === undefined
-        ? 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token'
-        : 'Only people who sign in can approve';
-    const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency".`;
-    return [{ check: 'approvers', about: id, problem: { urgency: 'soon', title, detail } }];
+    return [{ id, approvals, usable, requiresSignIn: issuers.signInSettings?.people !== undefined }];
   });
 }
 

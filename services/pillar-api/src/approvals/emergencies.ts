@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError, type HealthFinding } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion, ProtectionRecord } from '@colonnade/estate-store';
+import type { EmergencyChange } from '@colonnade/health';
 import { iterateRows } from '../estate/estate.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { getPersonName } from './people.ts';
@@ -56,9 +57,9 @@ export async function readEmergencyIds(
 }
 
 /** Returns a function that reports the unacknowledged emergency changes. It throws ColonnadeError `unavailable`. */
-export function createUnacknowledgedEmergencyCheck(store: Store): () => Promise<HealthFinding[]> {
+export function createUnacknowledgedEmergencyCheck(store: Store): () => Promise<EmergencyChange[]> {
   const read = createUnacknowledgedEmergencyReader({ store });
-  return async () => toFindings(await read());
+  return async () => toEmergencyChanges(await read());
 }
 
 /**
@@ -99,13 +100,10 @@ export function requireAcknowledgedBeforePurge(pid: string, emergencies: readonl
   );
 }
 
-function toFindings(emergencies: readonly Proposal[]): HealthFinding[] {
+function toEmergencyChanges(emergencies: readonly Proposal[]): EmergencyChange[] {
   return emergencies.map((proposal) => {
     const { id, author, reason } = proposal;
     const protections = listUnacknowledgedProtections(proposal).map((protection) => protection.id);
-    const reviewer = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
-    const title = `${getPersonName(author)} made an emergency change: ${reason}`;
-    const detail = `${reviewer} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
-    return { check: 'emergency', about: id, problem: { urgency: 'soon', title, detail, proposal: id } };
+    return { id, author: getPersonName(author), reason, protections };
   });
 }

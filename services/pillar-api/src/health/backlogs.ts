@@ -1,14 +1,13 @@
-import type { Bus } from '@colonnade/bus';
-import { computeBacklogAges, type ReaderBacklogAge } from '@colonnade/bus/check-flows';
-import type { ServiceEventBacklog } from '@colonnade/bus/check-streams';
-import type { BusSnapshot } from '@colonnade/bus/health-checks';
+import type { Bus, BusSnapshot } from '@colonnade/bus';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import {
+  computeBacklogAges,
+  type ReaderBacklogAge,
+  type ReaderPosition,
+  type ServiceEventBacklog,
+} from '@colonnade/health';
 import { findSlowestReader } from '../service-events/trim.ts';
 import { estimateEventBytes } from '../service-events/usage.ts';
-import type { Subscriber } from '../subscriptions/subscriber.ts';
-
-/** A reader's position in the service event stream. */
-export type ReaderPosition = { reader: string; handledUntil(): number; subscriber?: Subscriber };
 
 const SAMPLES = 16;
 

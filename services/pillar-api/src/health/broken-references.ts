@@ -1,11 +1,4 @@
-import {
-  clipText,
-  type Effects,
-  formatQuantity,
-  type HealthFinding,
-  MERGE_OPTIONS_PILLAR,
-  minionEnv,
-} from '@colonnade/contracts';
+import { type Effects, MERGE_OPTIONS_PILLAR, minionEnv } from '@colonnade/contracts';
 import {
   type ChangeKey,
   type Clock,
@@ -14,6 +7,7 @@ import {
   type PillarRecord,
   splitMinionKey,
 } from '@colonnade/estate-store';
+import { buildBrokenReferencesFinding, type HealthFinding } from '@colonnade/health';
 import { coalesceCalls } from '@colonnade/service-kit';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import { describeBrokenReferences } from '../effects/describe.ts';
@@ -35,8 +29,6 @@ type ReferenceSnapshot = {
   findings: HealthFinding[];
 };
 type Version = Pick<PillarRecord, 'pid' | 'name' | 'tick'>;
-
-const MAX_DETAIL_CHARS = 1500;
 
 /**
  * Finds the minions with broken references. After a change, it checks only the minions that the change can affect, and
@@ -123,13 +115,7 @@ function toChangedScopes(key: ChangeKey): string[] {
 }
 
 function toFindings({ affected, broken }: Effects): HealthFinding[] {
-  if (broken.length === 0) return [];
-  const affectedText = affected === 0 ? 'new minions' : formatQuantity(affected, 'minion');
-  const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
-  const problem = {
-    urgency: affected === 0 ? 'soon' : 'now',
-    title: `References are broken for ${affectedText}`,
-    detail: `${clipText(describeBrokenReferences(broken), MAX_DETAIL_CHARS)}. ${advice}`,
-  } as const;
-  return [{ check: 'references', about: 'minions', problem }];
+  return broken.length === 0
+    ? []
+    : [buildBrokenReferencesFinding(affected, describeBrokenReferences(broken))];
 }

@@ -1,17 +1,17 @@
-import type { Bus } from '@colonnade/bus';
-import { computeBacklogAges } from '@colonnade/bus/check-flows';
-import { findUnresponsiveServices } from '@colonnade/bus/check-processes';
-import { findLostHosts } from '@colonnade/bus/check-services';
-import type { BusSnapshot } from '@colonnade/bus/health-checks';
+import type { Bus, BusSnapshot } from '@colonnade/bus';
+import { type CallContext, ColonnadeError, tlsStatus, toColonnadeError } from '@colonnade/contracts';
 import {
   buildMissingEvidenceFinding,
   buildUnresponsiveFinding,
-  type CallContext,
-  ColonnadeError,
+  computeBacklogAges,
+  type EmergencyChange,
+  findLostHosts,
+  findUnresponsiveServices,
   type HealthFinding,
-  tlsStatus,
-  toColonnadeError,
-} from '@colonnade/contracts';
+  STREAM_DEPENDENTS,
+  type StuckProtection,
+  TRY_AGAIN,
+} from '@colonnade/health';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
@@ -20,8 +20,8 @@ import type { StateReliabilityMonitor } from '../minions/states/reliability.ts';
 import { createMasterSilenceTracker } from '../minions/states/silence.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';
-import { fetchHookHealthEvidence } from './hook-problems.ts';
-import { readMinionStateSummary } from './minion-problems.ts';
+import { readMinionStateSummary } from './fleet-evidence.ts';
+import { fetchHookHealthEvidence } from './hook-evidence.ts';
 import { trackExpectedOptionalServices } from './optional-services.ts';
 import { classifyMasterReportReception } from './report-reception.ts';
 import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-problems.ts';
@@ -32,24 +32,20 @@ export type HealthSources = SubscriberCheckDeps & {
   telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
   references: ReferenceCache;
   evidence: Pick<StateReliabilityMonitor, 'gap'>;
-  findEmergencies(): Promise<HealthFinding[]>;
-  findStuckProtections(): Promise<HealthFinding[]>;
+  findEmergencies(): Promise<EmergencyChange[]>;
+  findStuckProtections(): Promise<StuckProtection[]>;
   generator: Pick<GeneratedValueScheduler, 'getLastPass'>;
 };
 /** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
 export type GetOrCreate = <T>(create: (sources: HealthSources) => T) => T;
-/** The input of every check. Evidence that could not be read is empty or undefined. */
-export type HealthEvidence = Awaited<ReturnType<typeof collectEvidence>>;
+export type CollectedEvidence = Awaited<ReturnType<typeof collectEvidence>>;
 
 const SURVEY_TTL_MS = 3000;
-const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
-/** Waiting for a stream uses up the call's time budget, so the services are not asked either. */
-const STREAM_DEPENDENTS = ['streams', 'hook-runner', 'tls-rotator'] as const;
-const OUTAGES: Readonly<Record<string, Pick<HealthFinding, 'part' | 'lacks'>>> = {
-  NATS: { part: 'nats', lacks: ['nats', 'vitals', ...STREAM_DEPENDENTS] },
-  'The store': { part: 'store', lacks: ['store'] },
-  'hook-runner': { part: 'hook-runner', lacks: ['hook-runner'] },
-  'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
+const OUTAGES: Readonly<Record<string, Pick<HealthFinding, 'part' | 'missingEvidence'>>> = {
+  NATS: { part: 'nats', missingEvidence: ['nats', 'vitals', ...STREAM_DEPENDENTS] },
+  'The store': { part: 'store', missingEvidence: ['store'] },
+  'hook-runner': { part: 'hook-runner', missingEvidence: ['hook-runner'] },
+  'tls-rotator': { part: 'tls-rotator', missingEvidence: ['tls-rotator'] },
 };
 const NO_SURVEY: BusSnapshot = {
   services: [],
@@ -107,7 +103,6 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
   return {
     ...sources,
     ...(survey ?? NO_SURVEY),
-    getOrCreate,
     survey,
     consumers,
     pinged,
@@ -124,12 +119,6 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
     failures: [...failures.values()],
     missing: (Object.keys(required) as (keyof typeof required)[]).filter((source) => !required[source]),
   };
-}
-
-export function checkUnresponsiveStream({ storageFailure }: HealthEvidence): HealthFinding[] {
-  if (storageFailure === undefined) return [];
-  const detail = `${storageFailure}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
-  return [buildUnresponsiveFinding('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */

@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { runHealthChecks } from '@colonnade/bus/health-checks';
 import type { MasterRedisAuthRefusal, MinionFailureKind } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import {
+  ALL_CHECKS,
+  checkLegacyMergeFailures,
+  type HealthEvidence,
+  runHealthChecks,
+  type UnknownStatesReason,
+} from '@colonnade/health';
 import { tempDir } from '@colonnade/test-support/temp';
 import { createPerMasterMinionCounter } from '../minions/counts.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
-import type { UnknownStatesReason } from '../minions/states/reliability.ts';
-import { ALL_CHECKS } from './all-checks.ts';
-import type { HealthEvidence } from './evidence.ts';
-import { checkLegacyMergeFailures } from './legacy-merge-failures.ts';
-import { readMinionStateSummary } from './minion-problems.ts';
+import { readMinionStateSummary } from './fleet-evidence.ts';
 
 const HOUR_MS = 3_600_000;
 const FLEET_CHECK_NAMES = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkFlows } from '@colonnade/bus/check-flows';
-import { buildUnresponsiveFinding, type FlowName } from '@colonnade/contracts';
+import type { FlowName } from '@colonnade/contracts';
+import { buildUnresponsiveFinding, checkFlows } from '@colonnade/health';
 import type { HealthExamination } from './examine.ts';
 import { computePartStates } from './parts.ts';
 

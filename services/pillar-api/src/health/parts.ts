@@ -1,5 +1,6 @@
-import type { BusSnapshot } from '@colonnade/bus/health-checks';
-import { AUDIT_STREAM, type HealthFinding, type HealthPart, type PartName } from '@colonnade/contracts';
+import type { BusSnapshot } from '@colonnade/bus';
+import { AUDIT_STREAM, type HealthPart, type PartName } from '@colonnade/contracts';
+import type { HealthFinding } from '@colonnade/health';
 import type { HealthExamination } from './examine.ts';
 
 type PartEvidence = Pick<HealthPart, 'state' | 'note' | 'count'>;
@@ -38,7 +39,7 @@ export function computePartStates(examination: HealthExamination): HealthPart[] 
 function evaluatePart(
   name: PartName,
   evidence: PartEvidence,
-  findings: readonly HealthFinding<string>[] = [],
+  findings: readonly HealthFinding[] = [],
 ): HealthPart {
   const problems = findings.flatMap(({ problem }) => problem ?? []);
   const part = { name, ...evidence, problems: problems.map(({ title }) => title) };
@@ -61,7 +62,9 @@ function observeService(service: PartName, { survey, findings, optional }: Healt
   const unready = new Set(reports.flatMap((report) => report.unready ?? []).map(({ check }) => check));
   if (unready.size > 0)
     return { state: 'warning', note: `It is not ready. Failing checks: ${[...unready].join(', ')}.`, count };
-  const isUnchecked = findings.some(({ lacks = [] }) => lacks.some((lackedPart) => lackedPart === service));
+  const isUnchecked = findings.some(({ missingEvidence = [] }) =>
+    missingEvidence.some((source) => source === service),
+  );
   return isUnchecked
     ? unknownState('It answers pings, but its work cannot be checked.')
     : { state: 'working', count };
@@ -105,7 +108,7 @@ function observeRedis(survey: BusSnapshot | undefined): PartEvidence {
 
 function observeExchange({ config, fleet, findings }: HealthExamination): PartEvidence {
   if (config.exchangeUrl === undefined) return { state: 'absent' };
-  if (findings.some(({ lacks }) => lacks?.includes('exchange'))) return { state: 'down' };
+  if (findings.some(({ missingEvidence }) => missingEvidence?.includes('exchange'))) return { state: 'down' };
   return fleet ? { state: 'working' } : NO_STORE;
 }
 

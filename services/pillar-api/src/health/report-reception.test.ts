@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BusSnapshot } from '@colonnade/bus/health-checks';
+import type { BusSnapshot } from '@colonnade/bus';
 import { classifyMasterReportReception } from './report-reception.ts';
 
 test('reports get through only with a current merger that can use Redis', () => {

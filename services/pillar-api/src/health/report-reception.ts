@@ -1,5 +1,5 @@
-import type { BusSnapshot } from '@colonnade/bus/health-checks';
-import type { UnknownStatesReason } from '../minions/states/reliability.ts';
+import type { BusSnapshot } from '@colonnade/bus';
+import type { UnknownStatesReason } from '@colonnade/health';
 import type { MasterReportReception } from '../minions/states/silence.ts';
 
 /** Works out whether a master's report would reach the store right now. */

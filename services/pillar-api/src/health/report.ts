@@ -1,9 +1,13 @@
-import { listDatabaseMembers } from '@colonnade/bus/check-members';
-import { getCheckKind, type HealthReport, LIMITS, listHealthProblems } from '@colonnade/contracts';
+import { type HealthReport, LIMITS } from '@colonnade/contracts';
+import {
+  getCheckKind,
+  listBridgeKeyUses,
+  listDatabaseMembers,
+  listHealthProblems,
+  listIssuerStates,
+} from '@colonnade/health';
 import type { Principal } from '../auth/authenticate.ts';
 import { toIsoTime } from '../estate/view-fields.ts';
-import { listBridgeKeyUses } from './check-bridge-keys.ts';
-import { listIssuerStates } from './check-issuers.ts';
 import type { HealthExamination } from './examine.ts';
 import { computePartStates } from './parts.ts';
 
@@ -18,10 +22,10 @@ export function buildHealthReport(
     ({ check, about, permission }) =>
       !permission || access.estateWide.has(permission) || (check === 'token' && about === tokenId),
   );
-  const expiries = visible.flatMap(({ check, about: name, endsAtMs }) => {
+  const expiries = visible.flatMap(({ check, about: name, expiresAtMs }) => {
     const kind = getCheckKind(check);
-    const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
-    return isListed ? { kind, name, at: toIsoTime(endsAtMs) } : [];
+    const isListed = expiresAtMs !== undefined && (kind === 'certificate' || kind === 'token');
+    return isListed ? { kind, name, at: toIsoTime(expiresAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
   const reportedFindings = visible.flatMap(({ problem, warning, check, about, part }) =>

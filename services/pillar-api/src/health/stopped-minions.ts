@@ -14,6 +14,7 @@ import {
   type PillarRecord,
   splitMinionKey,
 } from '@colonnade/estate-store';
+import type { ExportStoppedMinion } from '@colonnade/health';
 import {
   AUTO_ENV,
   BASE_ENV,
@@ -33,8 +34,6 @@ import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { findMastersWithExportStops } from '../minions/unplaced.ts';
 
-/** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
-export type ExportStoppedMinion = { minion: string; reason: string; isPartial: boolean };
 type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
 
 /** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */

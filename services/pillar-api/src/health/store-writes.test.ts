@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { checkFlowStates } from '@colonnade/bus/check-flows';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import { checkFlowStates } from '@colonnade/health';
 import { tempDir } from '@colonnade/test-support/temp';
 import { createFlowHealthRegistry, type MetricFactory } from '../../../../packages/service-kit/src/flow.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';

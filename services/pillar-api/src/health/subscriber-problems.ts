@@ -1,23 +1,25 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
-import { checkFlowStates } from '@colonnade/bus/check-flows';
-import { checkUnreachableReplicas } from '@colonnade/bus/check-streams';
+import { SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
 import {
   buildMissingEvidenceFinding,
   buildUnresponsiveFinding,
-  formatPercentFull,
-  HEALTH_CHECKS,
+  checkDeadLetters,
+  checkFlowStates,
+  checkInboxUsage,
+  checkMissingInbox,
+  checkUnreachableReplicas,
+  checkWebhookDelivery,
   type HealthFinding,
-  LIMITS,
-  SERVICE_EVENTS_STREAM,
-} from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+  type ReaderPosition,
+  type WebhookStatus,
+} from '@colonnade/health';
 import type { PillarApiConfig } from '../config.ts';
 import { ADD_EXCHANGE_ADVICE, type ExchangeGateway } from '../subscriptions/exchange.ts';
 import { readInboxProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
-import { readWebhookState } from '../subscriptions/webhook-state.ts';
-import type { ReaderPosition } from './backlogs.ts';
-import { checkWebhookDelivery } from './check-webhook.ts';
+import { isAllowedOrigin } from '../subscriptions/webhook.ts';
+import { isWebhookPaused, readWebhookState, type WebhookState } from '../subscriptions/webhook-state.ts';
 
 export type SubscriberCheckDeps = {
   store: EstateStore;
@@ -26,7 +28,6 @@ export type SubscriberCheckDeps = {
 };
 
 type SubscriberHealth = { findings: HealthFinding[]; positions: ReaderPosition[] };
-type InboxUsage = Awaited<ReturnType<Inbox['readUsage']>>;
 
 const NO_EXCHANGE = buildUnresponsiveFinding(
   'The exchange',
@@ -70,7 +71,7 @@ export async function examineSubscribers(
     missing.add(subscriber.id);
     const sinceMs = missingSince.get(subscriber.id) ?? performance.now();
     missingSince.set(subscriber.id, sinceMs);
-    return { positions, findings: checkMissingInbox(subscriber, performance.now() - sinceMs) };
+    return { positions, findings: checkMissingInbox(subscriber.service, performance.now() - sinceMs) };
   });
   const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
@@ -100,15 +101,6 @@ function toUnreadableFinding({ service }: Subscriber, error: unknown): HealthFin
   return buildUnresponsiveFinding(about, `${about} cannot be read`, detail);
 }
 
-/** An inbox is briefly missing while it is being created or replaced. */
-function checkMissingInbox({ service }: Subscriber, missingMs: number): HealthFinding[] {
-  if (missingMs < HEALTH_CHECKS.service.limits.inboxMissingMs) return [];
-  const about = `The inbox of ${service}`;
-  const detail =
-    'Its subscriber gets no events. Check the log of pillar-api to see why it does not create the inbox.';
-  return [buildUnresponsiveFinding(about, `${about} is missing`, detail)];
-}
-
 /** Returns undefined if the inbox belongs to an earlier subscription. */
 async function examineInbox(
   subscriber: Subscriber,
@@ -124,9 +116,8 @@ async function examineInbox(
       ? []
       : checkWebhookDelivery(
           service,
-          await readWebhookState(inbox, wants.webhook),
+          toWebhookStatus(await readWebhookState(inbox, wants.webhook), webhookOrigins),
           oldestAtMs,
-          webhookOrigins,
         );
   const backlogFindings = checkFlowStates([
     { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
@@ -148,28 +139,6 @@ async function examineInbox(
   };
 }
 
-function checkInboxUsage(
-  about: string,
-  { events, dead, bytes }: InboxUsage,
-  inboxEvents: number,
-): HealthFinding {
-  const used = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
-  const problem = {
-    urgency: used === 1 ? 'now' : 'soon',
-    title: `The inbox of ${about} is ${used === 1 ? 'full' : formatPercentFull(used)}`,
-    detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
-  } as const;
-  return {
-    check: 'inbox',
-    about,
-    used,
-    problem: used >= HEALTH_CHECKS.inbox.limits.usedShare ? problem : undefined,
-  };
-}
-
-function checkDeadLetters(about: string, { dead }: InboxUsage): HealthFinding[] {
-  if (dead === 0) return [];
-  const title = `The subscriber ${about} has dead letters`;
-  const detail = `"colonnade events dead --subscriber ${about}" lists them. Replay or discard them.`;
-  return [{ check: 'dead_letters', about, problem: { urgency: 'soon', title, detail } }];
+export function toWebhookStatus(state: WebhookState, origins: readonly string[] | undefined): WebhookStatus {
+  return { ...state, isAllowed: isAllowedOrigin(state.url, origins), isPaused: isWebhookPaused(state) };
 }

@@ -1,4 +1,5 @@
-import { HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts';
+import { BACKUP_PROBLEM, DISK_PROBLEM, TOKEN_PROBLEM, WEBHOOK_PROBLEM } from '@colonnade/health';
 import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
 import { type DecodedOperationPart, getOperation, implement, type Route } from '../http/route.ts';
@@ -6,10 +7,10 @@ import type { RouteDeps } from './deps.ts';
 
 /** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
 const HEALTH_LIMITS = {
-  healthWarningMs: HEALTH_CHECKS.token.limits.leftMs,
-  freeDiskBytes: HEALTH_CHECKS.disk.limits.freeBytes,
-  backupAgeMs: HEALTH_CHECKS.backup.limits.ageMs,
-  healthWebhookMs: HEALTH_CHECKS.webhook.limits.failingMs,
+  healthWarningMs: TOKEN_PROBLEM.limits.leftMs,
+  freeDiskBytes: DISK_PROBLEM.limits.freeBytes,
+  backupAgeMs: BACKUP_PROBLEM.limits.ageMs,
+  healthWebhookMs: WEBHOOK_PROBLEM.limits.failingMs,
   // These two keep their last values. `health` now judges a backlog by its age, and counts all failed minions.
   healthBacklog: 10_000,
   failedMerges: 100,

@@ -1,6 +1,7 @@
-import { computeExpiryThreshold, type ExpiryAlertTimes, HEALTH_CHECKS } from '@colonnade/contracts';
+import { computeExpiryThreshold, type ExpiryAlertTimes } from '@colonnade/contracts';
+import { INGRESS_CERTIFICATE_PROBLEM } from '@colonnade/health';
 
-const { leftMs, leftShare, urgentMs, urgentShare } = HEALTH_CHECKS.ingress_certificate.limits;
+const { leftMs, leftShare, urgentMs, urgentShare } = INGRESS_CERTIFICATE_PROBLEM.limits;
 
 /** Returns the earliest stages among the certificates, each measured against its own lifetime. */
 export function computeExpiryStages(

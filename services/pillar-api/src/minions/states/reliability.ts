@@ -2,25 +2,14 @@ import { addAbortListener } from 'node:events';
 import type { Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
-  HEALTH_CHECKS,
   hooksGenerationProgress,
   hooksListGenerations,
   hooksRequestGeneration,
   startCall,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import { MINION_STATES_PROBLEM, type UnknownStatesReason } from '@colonnade/health';
 import { readClock, recordMinionEvidence } from './record.ts';
-
-/**
- * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
- * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
- * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
- * configuration or MongoDB's role is still that of an earlier release.
- */
-export type UnknownStatesReason =
-  | { kind: 'older'; services: readonly string[] }
-  | { kind: 'absent' | 'failed' | 'nats' | 'role' }
-  | { kind: 'overdue' | 'unreported'; forMs: number };
 
 /** Watches whether the stored states of minions can be trusted. */
 export type StateReliabilityMonitor = {
@@ -77,7 +66,7 @@ export function createStateReliabilityMonitor({
     const waitedMs = nowMs() - (waiting?.sinceMs ?? nowMs());
     const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;
     if (last?.status === 'failed' && last.failed_count === 0) return { kind: 'failed' };
-    if (waitedMs > HEALTH_CHECKS.minion_states.limits.overdueMs) return { kind: 'overdue', forMs: waitedMs };
+    if (waitedMs > MINION_STATES_PROBLEM.limits.overdueMs) return { kind: 'overdue', forMs: waitedMs };
     // A generation reports before it ends, so read the report second.
     const reportedGeneration = (await store.getReportedGeneration(incarnation)) ?? '';
     if (last !== undefined && reportedGeneration < last.id) return await requestFullReport(running !== null);

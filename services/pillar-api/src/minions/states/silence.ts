@@ -1,11 +1,11 @@
-import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { type EstateStore, type EvidenceReportRow, parseMasterHosts } from '@colonnade/estate-store';
+import { MASTER_REPORTS_PROBLEM } from '@colonnade/health';
 import { readClock } from './record.ts';
 
 /** Whether a report would get through. `older`: an earlier release is running, which refuses or ignores reports. */
 export type MasterReportReception = 'yes' | 'no' | 'older';
 
-const { silentMs, forgottenMs } = HEALTH_CHECKS.master_reports.limits;
+const { silentMs, forgottenMs } = MASTER_REPORTS_PROBLEM.limits;
 /** A longer pause between two checks means that this process was suspended, or that its clock was stepped. */
 const MAX_PAUSE_MS = 150_000;
 /** An engine waits this long after an earlier release has refused its report. */

@@ -1,0 +1,56 @@
+import { formatQuantity } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { EmergencyChange, StuckProtection } from '../evidence.ts';
+import type { HealthFinding } from '../findings.ts';
+
+const EMERGENCY_PROBLEM = {
+  name: 'emergency',
+  kind: 'service',
+  needs: ['store'],
+  when: 'someone made an [emergency write](../pillars/protection.md#in-an-emergency) that no other approver has acknowledged',
+  alert: 'EmergencyIsUnacknowledged',
+  summary: 'Emergency write @ has not been acknowledged.',
+} as const satisfies ProblemDefinition;
+
+export const emergenciesCheck: HealthCheck = {
+  name: 'emergency',
+  skipWithout: ['store'],
+  defines: [EMERGENCY_PROBLEM],
+  run: async ({ findEmergencies }) => (await findEmergencies()).map(toEmergencyFinding),
+};
+
+const APPROVERS_PROBLEM = {
+  name: 'approvers',
+  kind: 'service',
+  needs: ['store'],
+  when: 'a protection has too few [usable approvers](../pillars/protection.md#who-is-a-second-person)',
+  alert: 'ProtectionLacksApprovers',
+  summary: 'Protection @ has too few usable approvers.',
+} as const satisfies ProblemDefinition;
+
+export const approversCheck: HealthCheck = {
+  name: 'approvers',
+  skipWithout: ['store'],
+  defines: [APPROVERS_PROBLEM],
+  run: async ({ findStuckProtections }) => (await findStuckProtections()).map(toApproversFinding),
+};
+
+function toApproversFinding({ id, approvals, usable, requiresSignIn }: StuckProtection): HealthFinding {
+  const title = `The protection ${id} needs ${formatQuantity(approvals, 'approval')}, but has ${formatQuantity(usable, 'usable approver')}`;
+  const requirement = requiresSignIn
+    ? 'Only people who sign in can approve'
+    : 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token';
+  const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency".`;
+  return { check: APPROVERS_PROBLEM.name, about: id, problem: { urgency: 'soon', title, detail } };
+}
+
+function toEmergencyFinding({ id, author, reason, protections }: EmergencyChange): HealthFinding {
+  const reviewer = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
+  const title = `${author} made an emergency change: ${reason}`;
+  const detail = `${reviewer} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
+  return {
+    check: EMERGENCY_PROBLEM.name,
+    about: id,
+    problem: { urgency: 'soon', title, detail, proposal: id },
+  };
+}

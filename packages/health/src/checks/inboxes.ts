@@ -1,0 +1,69 @@
+import type { Inbox } from '@colonnade/bus';
+import { LIMITS } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import { buildUnresponsiveFinding, formatPercentFull, type HealthFinding } from '../findings.ts';
+import { SERVICE_PROBLEM } from './services.ts';
+import { WEBHOOK_PROBLEM } from './webhook.ts';
+
+const INBOX_PROBLEM = {
+  name: 'inbox',
+  kind: 'stream',
+  needs: ['store', 'exchange'],
+  limits: { usedShare: 0.7 },
+  when: "a subscriber's inbox is {usedShare} full",
+  alert: 'InboxFills',
+  summary: 'The inbox of @ is nearly full.',
+} as const satisfies ProblemDefinition;
+
+const DEAD_LETTERS_PROBLEM = {
+  name: 'dead_letters',
+  kind: 'stream',
+  needs: ['store', 'exchange'],
+  when: 'a subscriber has dead letters',
+  alert: 'SubscriberHasDeadLetters',
+  summary: '@ has dead letters.',
+} as const satisfies ProblemDefinition;
+
+export const inboxesCheck: HealthCheck = {
+  name: 'inbox',
+  part: 'exchange',
+  defines: [INBOX_PROBLEM, DEAD_LETTERS_PROBLEM, WEBHOOK_PROBLEM],
+  run: ({ subscribers }) => subscribers?.findings,
+};
+
+type InboxUsage = Awaited<ReturnType<Inbox['readUsage']>>;
+
+/** An inbox is briefly missing while it is being created or replaced. */
+export function checkMissingInbox(service: string, missingMs: number): HealthFinding[] {
+  if (missingMs < SERVICE_PROBLEM.limits.inboxMissingMs) return [];
+  const about = `The inbox of ${service}`;
+  const detail =
+    'Its subscriber gets no events. Check the log of pillar-api to see why it does not create the inbox.';
+  return [buildUnresponsiveFinding(about, `${about} is missing`, detail)];
+}
+
+export function checkInboxUsage(
+  about: string,
+  { events, dead, bytes }: InboxUsage,
+  inboxEvents: number,
+): HealthFinding {
+  const usedShare = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
+  const problem = {
+    urgency: usedShare === 1 ? 'now' : 'soon',
+    title: `The inbox of ${about} is ${usedShare === 1 ? 'full' : formatPercentFull(usedShare)}`,
+    detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
+  } as const;
+  return {
+    check: INBOX_PROBLEM.name,
+    about,
+    usedShare,
+    problem: usedShare >= INBOX_PROBLEM.limits.usedShare ? problem : undefined,
+  };
+}
+
+export function checkDeadLetters(about: string, { dead }: InboxUsage): HealthFinding[] {
+  if (dead === 0) return [];
+  const title = `The subscriber ${about} has dead letters`;
+  const detail = `"colonnade events dead --subscriber ${about}" lists them. Replay or discard them.`;
+  return [{ check: DEAD_LETTERS_PROBLEM.name, about, problem: { urgency: 'soon', title, detail } }];
+}

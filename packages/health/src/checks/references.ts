@@ -1,0 +1,32 @@
+import { clipText, formatQuantity } from '@colonnade/contracts';
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthFinding } from '../findings.ts';
+
+const REFERENCES_PROBLEM = {
+  name: 'references',
+  kind: 'service',
+  needs: ['store'],
+  when: 'a [reference is broken](../pillars/effects.md#find-broken-references) for a minion, or would be for a new one',
+  alert: 'ReferencesAreBroken',
+  summary: 'Some @ get no pillar because of broken references.',
+} as const satisfies ProblemDefinition;
+
+export const brokenReferencesCheck: HealthCheck = {
+  name: 'references',
+  skipWithout: ['store'],
+  defines: [REFERENCES_PROBLEM],
+  run: ({ findBrokenReferences }) => findBrokenReferences(),
+};
+
+const MAX_DETAIL_CHARS = 1500;
+
+export function buildBrokenReferencesFinding(affected: number, description: string): HealthFinding {
+  const affectedText = affected === 0 ? 'new minions' : formatQuantity(affected, 'minion');
+  const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
+  const problem = {
+    urgency: affected === 0 ? 'soon' : 'now',
+    title: `References are broken for ${affectedText}`,
+    detail: `${clipText(description, MAX_DETAIL_CHARS)}. ${advice}`,
+  } as const;
+  return { check: REFERENCES_PROBLEM.name, about: 'minions', problem };
+}

@@ -1,0 +1,83 @@
+import type { HealthCheck, ProblemDefinition } from '../check.ts';
+import type { HealthEvidence } from '../evidence.ts';
+import { checkExpiry } from '../expiry.ts';
+import type { HealthFinding } from '../findings.ts';
+import { DAY_MS } from '../time.ts';
+
+export const TOKEN_PROBLEM = {
+  name: 'token',
+  kind: 'token',
+  needs: ['store'],
+  limits: { leftMs: 14 * DAY_MS, doctorMs: 30 * DAY_MS },
+  when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored. `doctor` fails at {doctorMs}',
+  alert: 'TokenExpires',
+  summary: 'The token @ expires within 14 days.',
+  rule: {
+    expr: 'max by (token) (colonnade_api_token_expiry_seconds)',
+    label: 'token',
+    severity: 'warning',
+    runbook: 'docs/security/access.md#create-and-revoke-a-token',
+  },
+} as const satisfies ProblemDefinition;
+
+export const tokenExpiryCheck: HealthCheck = {
+  name: 'token',
+  skipWithout: ['store'],
+  defines: [TOKEN_PROBLEM],
+  run: checkTokenExpiry,
+};
+
+const MASTER_TOKEN_PROBLEM = {
+  name: 'master_token',
+  kind: 'token',
+  needs: ['vitals', 'store'],
+  limits: { leftMs: 14 * DAY_MS },
+  when: 'a token that a Salt master used in the last day expires within {leftMs}',
+  alert: 'MasterTokenExpires',
+  summary: 'The token @ expires within 14 days.',
+} as const satisfies ProblemDefinition;
+
+export const masterTokenExpiryCheck: HealthCheck = {
+  name: 'master_token',
+  part: 'masters',
+  skipWithout: ['store'],
+  defines: [MASTER_TOKEN_PROBLEM],
+  run: checkMasterTokenExpiry,
+};
+
+const TOKEN_ADVICE =
+  '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".';
+const MASTER_TOKEN_ADVICE =
+  'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.';
+
+async function checkTokenExpiry({ readTokenExpiries }: HealthEvidence): Promise<HealthFinding[]> {
+  const expiries = await readTokenExpiries();
+  return expiries.map(({ id, atMs }) => ({
+    ...checkExpiry(TOKEN_PROBLEM, id, atMs, { detail: TOKEN_ADVICE }),
+    permission: 'token:read',
+  }));
+}
+
+async function checkMasterTokenExpiry({
+  store,
+  recordMasterTokenUse,
+  vitals,
+}: HealthEvidence): Promise<HealthFinding[]> {
+  const findings: HealthFinding[] = [];
+  const uses = vitals
+    .flatMap((report) => report.master_tokens)
+    .sort((a, b) => (a.used_at_ms ?? 0) - (b.used_at_ms ?? 0));
+  const inUse = new Map(uses.map((token) => [token.id, token]));
+  for (const { master, id, ends_at_ms, used_at_ms: usedAtMs } of inUse.values()) {
+    const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
+    if (!isValid) continue;
+    findings.push(
+      checkExpiry(MASTER_TOKEN_PROBLEM, `${id} of the master ${master}`, ends_at_ms, {
+        detail: MASTER_TOKEN_ADVICE,
+      }),
+    );
+    // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
+    if (usedAtMs !== undefined) recordMasterTokenUse({ master, id, expiresAtMs: ends_at_ms, usedAtMs });
+  }
+  return findings;
+}
