@@ -5,7 +5,7 @@ export const emptySaltKeyListCheck: HealthCheck = {
   name: 'salt_keys',
   part: 'masters',
   warnsWhen: "a master whose minions have received pillars has no accepted Salt keys, or can't read them",
-  async run({ store, fleet }) {
+  run({ fleet }) {
     if (fleet === undefined) return undefined;
     const findings: { about: string; warning: string }[] = [];
     for (const [index, master] of fleet.masters.entries()) {
@@ -14,7 +14,7 @@ export const emptySaltKeyListCheck: HealthCheck = {
         ({ keysFault, isSilent }) => keysFault && !isSilent,
       );
       if (failingHost === undefined || report?.servedAtMs === undefined) continue;
-      if (!(await store.hasMinion({ masters: [master], inEach: [] }))) continue;
+      if (!fleet.sizes.get(master)) continue;
       const warning = `The master ${master} lists no Salt keys on ${failingHost.host}, so deleted keys go unnoticed: ${failingHost.keysFault}. Check "salt-key -l accepted" there. If its minions are retired, run "colonnade minion delete ${master} ID" for each.`;
       findings.push({ about: master, warning });
     }

@@ -26,9 +26,10 @@ export const refusedUnregisteredMinionsCheck: HealthCheck = {
   skipWithout: ['store'],
   async run(evidence) {
     if (evidence.fleet === undefined) return undefined;
-    const { incarnation, masters } = evidence.fleet;
+    const { incarnation, sizes } = evidence.fleet;
     const findings: HealthFinding[] = [];
-    for (const master of masters) findings.push(...(await checkMaster(evidence, incarnation, master)));
+    for (const [master, minionCount] of sizes)
+      findings.push(...(await checkMaster(evidence, incarnation, master, minionCount)));
     return findings;
   },
 };
@@ -37,6 +38,7 @@ async function checkMaster(
   { store, config }: HealthEvidence,
   incarnation: string,
   master: string,
+  minionCount: number,
 ): Promise<HealthFinding[]> {
   const recent = (await store.getRefusedMinions(incarnation, master)).filter(
     ({ atMs }) => Math.abs(Date.now() - atMs) < pastMs,
@@ -44,7 +46,7 @@ async function checkMaster(
   const registered = await Promise.all(recent.map(({ id }) => store.getMinion(master, id)));
   const refused = recent.filter((_, index) => registered[index] === undefined);
   if (refused.length === 0) return [];
-  const isFull = (await store.countMinions({ master })) >= config.minionsPerMaster;
+  const isFull = minionCount >= config.minionsPerMaster;
   const title = `New minions of the master ${master} get no pillar`;
   const advice = new Set(refused.map((minion) => getAdvice(master, minion, isFull)));
   const detail = `${describeRefusals(refused)}. ${[...advice].join(' ')}`;

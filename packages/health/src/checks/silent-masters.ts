@@ -23,15 +23,14 @@ export const silentMastersCheck: HealthCheck = {
  * Finds masters that have minions but have not received a pillar for too long. Salt skips a pillar module that it
  * cannot find, so this silence is the only sign that minions are missing their pillars.
  */
-async function checkSilentMasters({ store, fleet, config }: HealthEvidence): Promise<HealthFinding[]> {
+function checkSilentMasters({ fleet, config }: HealthEvidence): HealthFinding[] {
   if (!fleet?.canMergersReport || config.masterSilenceS === 0) return [];
   const { masters, reports, nowMs } = fleet;
   const findings: HealthFinding[] = [];
   for (const [index, master] of masters.entries()) {
     const sinceMs = reports[index]?.servedAtMs ?? reports[index]?.seenAtMs ?? nowMs;
     if (nowMs - sinceMs < 1000 * config.masterSilenceS) continue;
-    if (await store.hasMinion({ masters: [master], inEach: [] }))
-      findings.push(toSilenceFinding(master, sinceMs));
+    if (fleet.sizes.get(master)) findings.push(toSilenceFinding(master, sinceMs));
   }
   return findings;
 }

@@ -249,3 +249,21 @@ test('minions are counted once for all checks, and again only after a minion or 
   await write({ kind: 'master.delete', id: 'spare', expect: undefined });
   assert.deepEqual(await examineOnce(), { total: 2, full: null, reads: 2 });
 });
+
+/** Has a full master that is silent and has refused a minion. */
+const fullMasterStore = {
+  listMasters: async () => [{ id: 'east', tokenIds: [], onUnknownMinion: 'register' }],
+  countMinions: async () => 2,
+  getRefusedMinions: async () => [{ id: 'c', reason: 'full', sinceMs: Date.now(), atMs: Date.now() }],
+  getMasterReports: async () => [{ servedAtMs: 1 }],
+};
+
+test("the checks of a master reuse the fleet's count of its minions", async (t) => {
+  const countMinions = t.mock.fn(fullMasterStore.countMinions);
+  const { listTitles } = await examine({
+    store: { ...fullMasterStore, countMinions, hasMinion: fail },
+    deps: { config: { masterSilenceS: 1, minionsPerMaster: 2 } },
+  });
+  assert.equal(countMinions.mock.callCount(), 1);
+  assert.deepEqual([listTitles('silent_master').length, listTitles('unregistered').length], [1, 1]);
+});

@@ -140,8 +140,14 @@ test('a master without keys gets a warning only while it has minions', async () 
   await store.recordMinionEvidence({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
   await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
   const fleet = { masters: [master], reports: [await world.readMaster()] };
-  const evidence = { store, fleet } as unknown as HealthEvidence;
-  assert.deepEqual(await emptySaltKeyListCheck.run(evidence), []);
+  const readEvidence = async () => {
+    const sizes = new Map([[master, await store.countMinions({ master })]]);
+    return { fleet: { ...fleet, sizes } } as unknown as HealthEvidence;
+  };
+  assert.deepEqual(await emptySaltKeyListCheck.run(await readEvidence()), []);
   await writeTick(store, putMinion(master, 'web'));
-  assert.match(JSON.stringify(await emptySaltKeyListCheck.run(evidence)), /colonnade minion delete m1 ID/u);
+  assert.match(
+    JSON.stringify(await emptySaltKeyListCheck.run(await readEvidence())),
+    /colonnade minion delete m1 ID/u,
+  );
 });
