@@ -16,7 +16,7 @@ export const limitUsageCheck: HealthCheck = {
   async run(evidence) {
     const usages: LimitUsage[] = [];
     for (const master of await evidence.store.listMasters())
-      usages.push(...measureMinions(evidence, master), ...(await measureTokens(evidence, master)));
+      usages.push(...(await measureMinions(evidence, master)), ...(await measureTokens(evidence, master)));
     for await (const service of evidence.iterateServices())
       usages.push(...(await measureEnrollments(evidence, service)));
     usages.push(await measureSchemas(evidence), await measureSignIns(evidence), measureKmsState(evidence));
@@ -33,12 +33,14 @@ export const describeMinionLimitFix = (master: string): string =>
   `Delete retired minions with "colonnade minion delete ${master} --unseen 30d", or raise MINIONS_PER_MASTER.`;
 
 /** The limit applies only to automatic registration. */
-function measureMinions(
-  { fleet, config }: HealthEvidence,
+async function measureMinions(
+  { store, fleet, config }: HealthEvidence,
   { id, onUnknownMinion }: MasterRecord,
-): LimitUsage[] {
-  const count = fleet?.sizes.get(id);
-  if (onUnknownMinion === 'refuse' || count === undefined) return [];
+): Promise<LimitUsage[]> {
+  if (onUnknownMinion === 'refuse') return [];
+  // A missing fleet is already reported, and a second failure must not hide the other limits.
+  const count = fleet ? fleet.sizes.get(id) : await store.countMinions({ master: id }).catch(() => undefined);
+  if (count === undefined) return [];
   const advice = `At the limit, new hosts get no pillar. ${describeMinionLimitFix(id)}`;
   return [{ owner: `master ${id}`, unit: 'minions', count, limit: config.minionsPerMaster, advice }];
 }

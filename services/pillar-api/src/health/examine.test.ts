@@ -267,3 +267,9 @@ test("the checks of a master reuse the fleet's count of its minions", async (t) 
   assert.equal(countMinions.mock.callCount(), 1);
   assert.deepEqual([listTitles('silent_master').length, listTitles('unregistered').length], [1, 1]);
 });
+
+test("a full master gets its warning even if the minions' states cannot be read", async () => {
+  const { minions, warnings } = await examine({ store: { ...fullMasterStore, countMinionStates: fail } });
+  assert.equal(minions, undefined);
+  assert.match(String(warnings), /east has 2 of its 2 minions/u);
+});
