@@ -159,7 +159,7 @@ export const MINION_COMMANDS = [
     path: 'minion list',
     summary: 'list minions, and whether each has its current pillar',
     details:
-      'A minion is failed if its last request failed, rejected if its latest policies were vetoed or did not compile, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state, --gone, --rekeyed or --unseen. A change counts only once its generation has ended, so run "generation run --wait" before you poll. With --state, the command fails if there is no minion to judge.',
+      'A minion is failed if its last request failed, rejected if its latest policies were vetoed, did not compile or timed out, behind if its pillar has changed since it last got it, and otherwise current. It is unknown if it has never asked, or if reports are missing. In a pipe or as CSV, the state is shown only with --state, --gone, --rekeyed or --unseen. A change counts only once its generation has ended, so run "generation run --wait" before you poll. With --state, the command fails if there is no minion to judge.',
     args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },

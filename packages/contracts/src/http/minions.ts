@@ -36,7 +36,7 @@ const zMinionStatus = z.strictObject({
   error: z.strictObject({ code: z.string(), message: z.string() }).optional(),
   /** The generation that changed the minion's pillar after it was last served. */
   lacks_generation: z.string().optional(),
-  /** The generation in which its latest policies were vetoed or did not compile. */
+  /** The generation in which its latest policies were vetoed, did not compile or timed out. */
   rejected_by_generation: z.string().optional(),
   /** The time of its last request or, if none is known after an hour, when Colonnade began to wait for one. */
   unseen_since: zTime.optional(),

@@ -16,7 +16,7 @@ const REJECTED_PROBLEM = {
   name: 'rejected',
   kind: 'generation',
   needs: ['store'],
-  when: "a minion's latest policies were vetoed or didn't compile, however long ago",
+  when: "a minion's latest policies were vetoed, didn't compile or timed out, however long ago",
   alert: 'PoliciesAreRejected',
   summary: 'Some @ keep their old policies.',
 } as const satisfies ProblemDefinition;
@@ -86,7 +86,7 @@ async function checkRejectedMinionPolicies(fleet: FleetEvidence): Promise<Health
     ({ rejectedGeneration: id }) => `(run "colonnade generation get ${id}" to see why)`,
     'rejected',
   );
-  const detail = `The new ones were vetoed or did not compile for ${minionList}. Fix the cause, then run "colonnade generation run".`;
+  const detail = `The new ones were vetoed, did not compile or timed out for ${minionList}. Fix the cause, then run "colonnade generation run".`;
   return [{ check: REJECTED_PROBLEM.name, about: 'minions', problem: { urgency: 'now', title, detail } }];
 }
 

@@ -273,3 +273,9 @@ test("a full master gets its warning even if the minions' states cannot be read"
   assert.equal(minions, undefined);
   assert.match(String(warnings), /east has 2 of its 2 minions/u);
 });
+
+test('a timeout is among the reasons given for old policies', async () => {
+  const findMinionStates = async (_: string, filter: object) => ('isRejected' in filter ? [{ id: 'a' }] : []);
+  const { problems } = await examine({ store: { getMinion: async () => ({}), findMinionStates } });
+  assert.match(String(problems.find(({ check }) => check === 'rejected')?.detail), /timed out/u);
+});

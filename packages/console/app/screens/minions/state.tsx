@@ -11,7 +11,10 @@ const STATES: Record<MinionStateName, { label: string; description: string }> = 
   current: { label: 'Current', description: 'It has its current pillar.' },
   behind: { label: 'Behind', description: 'Its pillar has changed since it last got it.' },
   failed: { label: 'Failed', description: 'Its last request failed, so it got no pillar.' },
-  rejected: { label: 'Rejected', description: 'Its latest policies were vetoed or did not compile.' },
+  rejected: {
+    label: 'Rejected',
+    description: 'Its latest policies were vetoed, did not compile or timed out.',
+  },
   unknown: { label: 'Unknown', description: 'Whether it has its current pillar is unknown.' },
 };
 
