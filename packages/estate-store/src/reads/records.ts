@@ -22,8 +22,6 @@ export type MinionFilter = {
 export type TaskFilter = { templateId?: string; state?: TaskState };
 export type InventoryFilter = { master?: string; accepted?: boolean };
 
-const MAX_COUNT = 1_000_000;
-
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The record reads shared by all databases. Pages and lists are in key order. */
@@ -53,16 +51,13 @@ export function createRecordReads(read: ReadRunner) {
         async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
       ),
     hasMinion: (query: MembershipQuery) => read((rows) => rows.hasMinion(query)),
-    countMinions: (filter: { master?: string } = {}) =>
-      read((rows) => rows.count('minions', filter, MAX_COUNT)),
+    countMinions: (filter: { master?: string } = {}) => read((rows) => rows.count('minions', filter)),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.
      */
     countPillarsWithPrefix: (prefix: string) =>
-      read((rows) =>
-        rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, MAX_COUNT),
-      ),
+      read((rows) => rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } })),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', toKey(master, id))),
     listInventories: (filter: InventoryFilter, pageRequest: StorePageRequest) =>
       listPage('inventories', filter, pageRequest),
@@ -75,7 +70,7 @@ export function createRecordReads(read: ReadRunner) {
     getService: (id: string) => read((rows) => rows.get('services', id)),
     listServices: (pageRequest: StorePageRequest) => listPage('services', {}, pageRequest),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
-    countSchemas: () => read((rows) => rows.count('schemas', {}, MAX_COUNT)),
+    countSchemas: () => read((rows) => rows.count('schemas', {})),
     listSchemas: (pageRequest: StorePageRequest) => listPage('schemas', {}, pageRequest),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
