@@ -66,16 +66,21 @@ export function parseApiTokenId(token: string): string | undefined {
   return API_TOKEN.exec(token)?.[1];
 }
 
-/** Matches API tokens, one-time enrollment tokens and JWTs. */
-const ANY_TOKEN =
-  /(col_[A-Za-z0-9]{8,32}_|cole_[A-Za-z0-9-]{16,64}_)[\w-]{43}|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]{8,}/gu;
+/** API tokens, enrollment tokens, host keys, webhook secrets and JWTs. The group is the part that stays readable. */
+const TOKEN_PATTERNS = [
+  /(col_[A-Za-z0-9]{8,32}_)[\w-]{43}/gu,
+  /(cole_[A-Za-z0-9-]{16,64}_)[\w-]{43}/gu,
+  /(colk_[A-Za-z0-9-]{16,64}_)[\w.-]{32,}/gu,
+  /(whsec_)(?:[A-Za-z0-9+/]|%2[BFbf]){43}(?:=|%3[Dd])?/gu,
+  /()eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]{8,}/gu,
+];
 
 /**
  * Masks tokens that ended up in the wrong place, such as a full API token given instead of its ID, or a JWT in a URL.
  */
 export function maskTokens(text: string): string {
-  if (!/cole?_|eyJ/u.test(text)) return text;
-  return text.replace(ANY_TOKEN, (_, id: string | undefined) => `${id ?? ''}*******`);
+  if (!/col[ek]?_|whsec_|eyJ/u.test(text)) return text;
+  return TOKEN_PATTERNS.reduce((masked, pattern) => masked.replace(pattern, '$1*******'), text);
 }
 
 /** The user of the bootstrap file's API token, in pillar-api and in crypto-kms. */
