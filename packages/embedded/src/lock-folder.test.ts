@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { lockFolder } from './lock-folder.ts';
 
 describe('the data folder lock', () => {
@@ -18,6 +20,22 @@ describe('the data folder lock', () => {
     await assert.rejects(lockFolder(deep), { code: 'conflict' });
     await first[Symbol.asyncDispose]();
     await (await lockFolder(deep))[Symbol.asyncDispose]();
+  });
+
+  test('names its process from the moment it exists, so that nobody takes it for abandoned', async () => {
+    const folder = path.join(dir, 'watched');
+    const file = path.join(folder, 'lock');
+    const locking = lockFolder(folder);
+    for (;;) {
+      // While this thread is blocked, the pending file operation finishes, but the next one cannot start.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+      if (existsSync(file)) break;
+      await Promise.race([locking, setImmediate()]);
+    }
+    const firstContent = readFileSync(file, 'utf8');
+    await (await locking)[Symbol.asyncDispose]();
+    assert.equal(firstContent.split(' ')[0], String(process.pid));
+    assert.deepEqual(await readdir(folder), []);
   });
 
   for (const [label, text] of [

@@ -1,5 +1,6 @@
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
-import { open, readFile, rm } from 'node:fs/promises';
+import { link, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 
@@ -13,14 +14,12 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
   makeFolder(dir);
   const file = path.join(dir, 'lock');
   for (let attempt = 0; attempt < 3; attempt++) {
-    const handle = await open(file, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'EEXIST') return undefined;
-      throw createFolderError(dir, error);
-    });
-    if (handle !== undefined) {
-      await handle.writeFile(`${process.pid} ${readStartTime(process.pid)}\n`);
-      await handle.close();
+    try {
+      await createLockFile(file);
       return { [Symbol.asyncDispose]: () => rm(file, { force: true }) };
+    } catch (caught) {
+      const error = caught as NodeJS.ErrnoException;
+      if (error.code !== 'EEXIST') throw createFolderError(dir, error);
     }
     const [pid = '', startTime = ''] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
     if (isHeld(Number(pid), startTime)) {
@@ -32,6 +31,25 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
     await rm(file, { force: true });
   }
   throw new ColonnadeError('conflict', `another process is locking ${dir} right now; try again`);
+}
+
+/**
+ * Links a finished file into place, because another process would take an empty lock for an abandoned one.
+ * @throws an error with the code `EEXIST` if there is a lock already
+ */
+async function createLockFile(file: string): Promise<void> {
+  const content = `${process.pid} ${readStartTime(process.pid)}\n`;
+  const draft = `${file}.${randomUUID()}`;
+  try {
+    await writeFile(draft, content, { mode: 0o600 });
+    await link(draft, file);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') throw error;
+    // Some file systems, such as exFAT, have no hard links.
+    await writeFile(file, content, { flag: 'wx', mode: 0o600 });
+  } finally {
+    await rm(draft, { force: true });
+  }
 }
 
 /** Creates one level at a time, because Node's recursive mkdir hangs on paths under `/proc`. */
