@@ -61,8 +61,12 @@ function describeFailure(error: unknown): string {
 }
 
 /** Fetches a URL with a timeout and a size limit, and without following redirects. */
-export async function fetchBounded(url: string, init: RequestInit = {}): Promise<Response> {
-  const signal = AbortSignal.timeout(ISSUER_TIMEOUT_MS);
+export async function fetchBounded(
+  url: string,
+  init: RequestInit = {},
+  timeoutMs = ISSUER_TIMEOUT_MS,
+): Promise<Response> {
+  const signal = AbortSignal.timeout(timeoutMs);
   const response = await fetch(url, { ...init, signal, redirect: 'error' });
   const chunks: Uint8Array[] = [];
   let bytes = 0;

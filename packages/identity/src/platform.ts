@@ -1,5 +1,13 @@
 import { ColonnadeError, type PlatformTrust, WORKLOAD_SKEW_S } from '@colonnade/contracts';
-import { createLocalJWKSet, createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
+import {
+  createLocalJWKSet,
+  createRemoteJWKSet,
+  customFetch,
+  errors,
+  type JWTVerifyGetKey,
+  jwtVerify,
+} from 'jose';
+import { fetchBounded } from './issuer-fetch.ts';
 
 const ALGORITHMS = ['RS256', 'PS256', 'ES256', 'ES384', 'EdDSA'];
 const ISSUER_TIMEOUT_MS = 1500;
@@ -70,11 +78,16 @@ export function createPlatformTokenVerifier(): (trust: PlatformTrust, token: str
 async function discover(issuer: string): Promise<JWTVerifyGetKey> {
   if (!isSecureUrl(issuer)) throw new Error('the issuer is not an https URL');
   const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
-  const response = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_TIMEOUT_MS) });
+  const response = await fetchFromIssuer(url);
+  if (!response.ok) throw new Error(`${url} returned status ${response.status}`);
   const document = (await response.json()) as { issuer: string; jwks_uri: string };
   if (document.issuer !== issuer || !isSecureUrl(document.jwks_uri))
     throw new Error(`${url} names a different issuer, or a jwks_uri that is not https`);
-  return createRemoteJWKSet(new URL(document.jwks_uri), { timeoutDuration: ISSUER_TIMEOUT_MS });
+  return createRemoteJWKSet(new URL(document.jwks_uri), { [customFetch]: fetchFromIssuer });
+}
+
+function fetchFromIssuer(url: string, init?: RequestInit): Promise<Response> {
+  return fetchBounded(url, init, ISSUER_TIMEOUT_MS);
 }
 
 function isSecureUrl(text: string): boolean {
