@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
+import type { RequestListener } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -12,27 +13,51 @@ import { createKubeClient } from '../src/kube/client.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-test('a write sends the rotator as field manager, and its name and version as User-Agent', {
-  skip,
-}, async () => {
-  await using dir = await tempDir('kube-client');
+/** Starts an API server, and a client that reads its token from a file, as it does in a Pod. */
+async function startCluster(stack: AsyncDisposableStack, listener: RequestListener) {
+  const dir = stack.use(await tempDir('kube-client'));
   const ca = createTestCa(dir.path, 'ca');
   const { cert, key } = ca.issue('apiserver');
-  await using server = createServer({ cert, key }, ({ url, headers }, response) => {
-    response.end(JSON.stringify({ url, agent: headers['user-agent'] }));
-  });
+  const server = stack.use(createServer({ cert, key }, listener));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
+  const tokenFile = path.join(dir.path, 'token');
+  await writeFile(tokenFile, 'first');
   const file = path.join(dir.path, 'kubeconfig');
   await writeFile(
     file,
     `clusters: [{name: c, cluster: {server: "https://127.0.0.1:${port}", certificate-authority: "${ca.certFile}"}}]
-users: [{name: u, user: {token: t}}]
+users: [{name: u, user: {auth-provider: {name: tokenFile, config: {tokenFile: "${tokenFile}"}}}}]
 contexts: [{name: x, context: {cluster: c, user: u}}]
 current-context: x`,
   );
-  using client = createKubeClient(file);
+  return { client: stack.use(createKubeClient(file)), tokenFile };
+}
+
+test('a write sends the rotator as field manager, and its name and version as User-Agent', {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const { client } = await startCluster(stack, ({ url, headers }, response) => {
+    response.end(JSON.stringify({ url, agent: headers['user-agent'] }));
+  });
   const echoed = await client.request<{ url: string; agent: string }>('POST', '/secrets', { body: {} });
   assert.equal(echoed.url, '/secrets?fieldManager=colonnade-tls-rotator');
   assert.match(echoed.agent, /^colonnade-tls-rotator\/\d+\.\d+\.\d+/u);
+});
+
+test('a 401 for a request or a watch makes the client read its token again', { skip }, async () => {
+  await using stack = new AsyncDisposableStack();
+  let validToken = '';
+  const { client, tokenFile } = await startCluster(stack, ({ headers }, response) => {
+    response.writeHead(headers.authorization === `Bearer ${validToken}` ? 200 : 401).end('{}');
+  });
+  const request = () => client.request('GET', '/nodes');
+  const watch = () => client.watch('/nodes', {}, () => {}, new AbortController().signal);
+  for (const call of [request, watch]) {
+    validToken = `renewed-for-${call.name}`;
+    await assert.rejects(call(), { code: 'unauthorized' });
+    await writeFile(tokenFile, validToken);
+    await call();
+  }
 });

@@ -62,7 +62,7 @@ type ClusterAccess = {
  * @throws ColonnadeError `misconfigured` if the kubeconfig cannot be read
  */
 export function createKubeClient(kubeconfigFile: string | undefined): KubeClient {
-  const config = new KubeConfig();
+  let config = new KubeConfig();
   try {
     if (kubeconfigFile === undefined) config.loadFromCluster();
     else config.loadFromFile(kubeconfigFile);
@@ -89,15 +89,23 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     access = { options, agent, tlsSignature, atMs: performance.now() };
     return access;
   };
-  const open = async (method: string, path: string, requestOptions: KubeRequest) =>
-    send(await getAccess(), `${server}${path}`, method, requestOptions);
+  const forgetCredentials = () => {
+    if (access !== undefined) access.atMs = Number.NEGATIVE_INFINITY;
+    // A KubeConfig keeps a Pod's token for a minute, but a copy reads the file again.
+    const copy = new KubeConfig();
+    copy.loadFromOptions(config);
+    config = copy;
+  };
+  const open = async (method: string, path: string, requestOptions: KubeRequest) => {
+    const response = await send(await getAccess(), `${server}${path}`, method, requestOptions);
+    if (response.statusCode === 401) forgetCredentials();
+    return response;
+  };
   return {
     async request<T>(method: string, path: string, requestOptions: KubeRequest = {}): Promise<T> {
       const response = await open(method, path, requestOptions);
       const text = await readText(response, path);
       const status = response.statusCode ?? 0;
-      // Make the next request reload the token.
-      if (status === 401 && access !== undefined) access.atMs = 0;
       if (status >= 300) throw parseErrorResponse(method, path, status, text);
       return parseResponse<T>(text, path);
     },
