@@ -112,3 +112,8 @@ test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
   assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);
   assert.throws(() => parseOptionalSeconds('expires-in', '2020-01-01'), /in the past/u);
 });
+
+test('events list names --since when its time is invalid', async () => {
+  const { error } = await run(['events', 'list', '--since', 'soon']);
+  assert.match((error as Error).message, /^--since: "soon" is not a time/u);
+});

@@ -50,7 +50,7 @@ export const EVENT_COMMANDS = [
     ],
     calls: 'GET /events',
     run(session, { args: { pattern }, options: { since, limit } }) {
-      const query = { match: pattern, since: parseTimeOption('--since', since, Date.now()) };
+      const query = { match: pattern, since: parseTimeOption('since', since, Date.now()) };
       return showEvents(session, 'GET /events', { query, limit });
     },
   }),
