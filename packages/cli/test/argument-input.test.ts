@@ -117,3 +117,8 @@ test('events list names --since when its time is invalid', async () => {
   const { error } = await run(['events', 'list', '--since', 'soon']);
   assert.match((error as Error).message, /^--since: "soon" is not a time/u);
 });
+
+test('an invalid key version is reported as an argument, not as an option', async () => {
+  const { error } = await run(['key', 'undestroy', 'pillars', 'two']);
+  assert.match((error as Error).message, /^VERSION: "two" is not a whole number/u);
+});

@@ -12,7 +12,7 @@ import { getAllFields, showResult } from '../terminal/results.ts';
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;
 const buildVersionBody = (input: { args: { version: string } }) => ({
-  version: BigInt(parseIntegerOption('version', input.args.version)),
+  version: BigInt(parseIntegerOption('VERSION', input.args.version)),
 });
 
 const RELOAD_KEYS_WARNING =

@@ -51,7 +51,7 @@ export const TIME_RANGE_OPTIONS = {
 export function parseIntegerOption(option: string, text: string, min = 1, max?: number): number {
   const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= (max ?? value)) return value;
-  // An uppercase name is an environment variable.
+  // An uppercase name is an argument or an environment variable.
   const name = /^[A-Z]/u.test(option) ? option : `--${option}`;
   const range = max === undefined ? `of ${min} or more` : `from ${min} to ${max}`;
   throw usageError(`${name}: "${text}" is not a whole number ${range}`);
