@@ -121,13 +121,7 @@ describe('import, export and search', () => {
       ],
     );
     const secondReport = parseReport(
-      await send(
-        'POST',
-        '/import',
-        ESTATE.replace(/is_secret: true\n.*\n/u, (match) => match).split(
-          '---\nkind: pillar\ntgt_type: collection',
-        )[0],
-      ),
+      await send('POST', '/import', ESTATE.split('---\nkind: pillar\ntgt_type: collection')[0]),
     );
     assert.deepEqual(
       [secondReport.clock, secondReport.counts.pillars],
