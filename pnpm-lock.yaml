@@ -579,9 +579,6 @@ importers:
       '@colonnade/contracts':
         specifier: workspace:*
         version: link:../contracts
-      '@colonnade/estate-store':
-        specifier: workspace:*
-        version: link:../estate-store
       '@colonnade/policies':
         specifier: workspace:*
         version: link:../policies

@@ -9,4 +9,5 @@ export * from './pillars/enc.ts';
 export * from './pillars/pillarenv.ts';
 export * from './pillars/secret-order.ts';
 export * from './pillars/stored-outline.ts';
+export * from './pillars/task-lifecycle.ts';
 export * from './pillars/task-states.ts';

@@ -1,3 +1,4 @@
+export { checkTaskTransition, isEndState, isLiveTask } from '@colonnade/contracts/basics';
 export type { ArchiveTable } from './copy/archive.ts';
 export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.ts';
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
@@ -35,7 +36,6 @@ export {
 } from './records/proposed-write.ts';
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
-export { TASK_STATES } from './records/records.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';
@@ -49,7 +49,6 @@ export {
   type ProtectionClearance,
   type ProtectionExemption,
 } from './rules/protection.ts';
-export { checkTaskTransition, isEndState, isLiveTask } from './rules/task.ts';
 export { listApprovalExemptUsers } from './rules/trust.ts';
 export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
 export { openSqliteSource } from './sqlite/archive.ts';

@@ -1,5 +1,5 @@
 import { ColonnadeError, isExportStopPillarName } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import { attachRawJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
 import type { LayeredPillarKey } from './layers.ts';

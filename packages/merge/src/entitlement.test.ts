@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CollectionRecord, TASK_STATES, type TaskRecord } from '@colonnade/estate-store';
+import { TASK_STATES } from '@colonnade/contracts';
+import type { CollectionRecord, TaskRecord } from '@colonnade/contracts/records';
 import { fc } from '@colonnade/test-support/property';
 import { findForbiddenEnv } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';

@@ -1,6 +1,5 @@
-import { parseEnv } from '@colonnade/contracts';
-import type { MasterRecord, MinionRecord, TaskRecord } from '@colonnade/estate-store';
-import { isLiveTask } from '@colonnade/estate-store/task-rules';
+import { isLiveTask, parseEnv } from '@colonnade/contracts';
+import type { MasterRecord, MinionRecord, TaskRecord } from '@colonnade/contracts/records';
 import { BASE_ENV } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 

@@ -1,5 +1,5 @@
 import { createMergeStrategyLookup, MERGE_OPTIONS_PILLAR, type MergeStrategy } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
 import type { MergedKey, MergedRecords } from './merge-scopes.ts';
 

@@ -1,4 +1,4 @@
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 
 /** The records for one name in a merged pillar: the winner, and the records it overrode, nearest first. */
 export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[] };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { CollectionRecord, PillarRecord } from '@colonnade/contracts/records';
 import { fc } from '@colonnade/test-support/property';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { type EstateLookup, planMerge } from './plan.ts';

@@ -5,7 +5,7 @@ import type {
   MinionRecord,
   PillarRecord,
   TaskRecord,
-} from '@colonnade/estate-store';
+} from '@colonnade/contracts/records';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { resolveScopes } from './scopes.ts';

@@ -1,5 +1,5 @@
 import { ColonnadeError, collectionEnv, LIMITS, minionEnv, parseEnv } from '@colonnade/contracts';
-import type { MinionRecord } from '@colonnade/estate-store';
+import type { MinionRecord } from '@colonnade/contracts/records';
 import type { CollectionTree } from './tree.ts';
 
 /** The pillarenv that stands for a minion's default scopes. */

@@ -1,5 +1,5 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type { CollectionRecord } from '@colonnade/estate-store';
+import type { CollectionRecord } from '@colonnade/contracts/records';
 
 /** The estate's collections, indexed for walking from child to parent. */
 export type CollectionTree = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { joinOutline, type MergeStrategy } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import {
   buildMinionNameFacts,

@@ -4,13 +4,13 @@ import { ERROR_CODES } from '../errors.ts';
 import { zTaskIdentityBlock } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zTemplateId } from '../names.ts';
+import { TASK_STATES } from '../pillars/task-lifecycle.ts';
 import { pageSchema, zCursor, zPageLimitText, zTime } from './common.ts';
 import { zIdentityToken } from './identity.ts';
 import { defineOperation } from './operation.ts';
 import { zNamedPillarValues, zPillarNames } from './templates.ts';
 
-export const TASK_STATE_NAMES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
-export const zTaskState = z.enum(TASK_STATE_NAMES, `must be one of ${TASK_STATE_NAMES.join(', ')}`);
+export const zTaskState = z.enum(TASK_STATES, `must be one of ${TASK_STATES.join(', ')}`);
 
 /** The minions and collections that a task is for. */
 export const TASK_TARGET_FIELDS = {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isLiveTask } from '@colonnade/contracts/basics';
 import type { ChangeKey, Clock } from '../records/bookkeeping.ts';
 import { previousStatePrefix, type RecordsWithHistory, toTickKey } from '../records/record-history.ts';
 import type { CollectionRecord, ProtectionRecord, TaskRecord } from '../records/records.ts';
@@ -11,7 +12,6 @@ import {
   MINION_LOOKUP_BATCH_SIZE,
   type ProtectionHit,
 } from '../rules/protection.ts';
-import { isLiveTask } from '../rules/task.ts';
 import type { PackedMutation, TxWithMutationHook } from './mutations.ts';
 import type { BatchHeader, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';

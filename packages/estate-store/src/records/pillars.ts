@@ -1,23 +1,6 @@
-import type { TgtType } from '@colonnade/contracts';
-import type { Value } from '@colonnade/value';
+import type { PillarRecord } from '@colonnade/contracts/records';
 
-/** The location of a pillar, which is unique. */
-export type PillarAddress = { tgtType: TgtType; tgtId: string; pillarenv: string; name: string };
-
-export type PillarRecord = PillarAddress & {
-  /** The pillar's stable identity. It is never reused, even if the pillar is deleted and recreated. */
-  pid: string;
-  /** The plain value, or `{ "$enc": … }` when isSecret. */
-  value: Value;
-  isSecret: boolean;
-  createdBy: string;
-  updatedBy: string;
-  /** Milliseconds since the epoch. */
-  createdAtMs: number;
-  updatedAtMs: number;
-  /** The tick of the last change. Together with the pid, it forms the ETag. */
-  tick: number;
-};
+export type { PillarAddress, PillarRecord } from '@colonnade/contracts/records';
 
 /** `move` changes the name, the target or both. `restore` brings back an earlier version, even of a deleted pillar. */
 export type VersionOp = 'create' | 'update' | 'delete' | 'move' | 'restore';

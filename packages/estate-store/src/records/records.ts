@@ -5,6 +5,13 @@ import type {
   ScopedRole,
   SignInIdentity,
 } from '@colonnade/contracts';
+import type {
+  CollectionRecord,
+  InventoryRecord,
+  MasterRecord,
+  MinionRecord,
+  TaskRecord,
+} from '@colonnade/contracts/records';
 import type { Value } from '@colonnade/value';
 import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteRow } from './bookkeeping.ts';
 import type { EvidenceReportRow, MinionStateRow } from './minion-states.ts';
@@ -12,45 +19,18 @@ import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts'
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
- * copies and privileges are derived from it.
+ * copies and privileges are derived from it. The types of the records that the merge reads come from `contracts`.
  */
 
-export type CollectionRecord = {
-  id: string;
-  name: string;
-  parentId: string | undefined;
-  /** The owner's user sub. All collections in a tree have the same owner. */
-  owner: string;
-  /** The membership rule as canonical JSON, if there is one. */
-  rule?: string;
-  tick: number;
-};
-
-export type MasterRecord = {
-  /** The logical master id; a failover group shares one. */
-  id: string;
-  /** The plain environments that the master's minions may request, besides `base`. */
-  envs: readonly string[];
-  /** The jti of each currently valid token. */
-  tokenIds: readonly string[];
-  onUnknownMinion: 'register' | 'refuse';
-  /** If set, minions get only the pillars that their hooks accepted. Otherwise they get the current pillars. */
-  serve?: 'generation';
-  tick: number;
-};
-
-export type MinionRecord = {
-  master: string;
-  id: string;
-  /**
-   * Direct memberships in merge order, so later ones win. Rule-based memberships (also listed in `byRule`) come before
-   * explicit ones.
-   */
-  collections: readonly string[];
-  byRule?: readonly string[];
-  registeredBy: string;
-  tick: number;
-};
+export type { TaskState } from '@colonnade/contracts';
+export type {
+  CollectionRecord,
+  InventoryRecord,
+  MasterRecord,
+  MinionRecord,
+  TaskRecord,
+  TaskTargets,
+} from '@colonnade/contracts/records';
 
 export type Role = 'viewer' | 'editor' | 'secret-reader' | 'auditor' | 'admin';
 
@@ -90,50 +70,6 @@ export type TaskTemplateRecord = {
   /** Milliseconds since the epoch. */
   createdAtMs: number;
   updatedAtMs: number;
-  tick: number;
-};
-
-export const TASK_STATES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
-export type TaskState = (typeof TASK_STATES)[number];
-
-/** The targets of a task: individual minions, plus the members of these collections and their descendants. */
-export type TaskTargets = {
-  minions: readonly { master: string; id: string }[];
-  collections: readonly string[];
-};
-
-export type TaskRecord = TaskTargets & {
-  id: string;
-  templateId: string;
-  state: TaskState;
-  createdBy: string;
-  updatedBy: string;
-  /** Milliseconds since the epoch. */
-  createdAtMs: number;
-  updatedAtMs: number;
-  /**
-   * After this time no minion gets the task's pillars, whatever its state. If undefined, they are served until the task
-   * ends.
-   */
-  expiresAtMs: number | undefined;
-  /** When the task reached an end state. */
-  endedAtMs: number | undefined;
-  /** The token that the task's minions get, if any, serialized by pillar-api. */
-  delivery?: string;
-  tick: number;
-};
-
-export type InventoryRecord = {
-  master: string;
-  /** The minion's id. */
-  id: string;
-  facts: Value;
-  receivedBy: string;
-  /** Milliseconds since the epoch. */
-  receivedAtMs: number;
-  /** True if the minion is registered with the master, false while it is waiting to be accepted. */
-  accepted: boolean;
-  /** The tick at which the inventory was last received or accepted. */
   tick: number;
 };
 

@@ -1,5 +1,6 @@
 import {
   ColonnadeError,
+  isEndState,
   LIMITS,
   missingRecordErrorOptions,
   taskEnv,
@@ -7,32 +8,6 @@ import {
   zUserSub,
 } from '@colonnade/contracts/basics';
 import type { TaskRecord, TaskState, TaskTargets } from '../records/records.ts';
-
-const NEXT_STATES: Readonly<Record<TaskState, readonly TaskState[]>> = {
-  created: ['running', 'succeeded', 'failed', 'cancelled'],
-  running: ['succeeded', 'failed', 'cancelled'],
-  succeeded: [],
-  failed: [],
-  cancelled: [],
-};
-
-export function isEndState(state: TaskState): boolean {
-  return NEXT_STATES[state].length === 0;
-}
-
-/** Whether a task has neither ended nor expired. */
-export function isLiveTask(
-  { state, expiresAtMs }: Pick<TaskRecord, 'state' | 'expiresAtMs'>,
-  nowMs: number,
-): boolean {
-  return !isEndState(state) && (expiresAtMs === undefined || expiresAtMs > nowMs);
-}
-
-/** @throws ColonnadeError conflict */
-export function checkTaskTransition(from: TaskState, to: TaskState): void {
-  if (NEXT_STATES[from].includes(to)) return;
-  throw new ColonnadeError('conflict', `a task that is ${from} cannot become ${to}`);
-}
 
 /** @throws ColonnadeError bad_request (no targets, a duplicate, or too many) */
 export function checkTaskDraft({ minions, collections }: TaskTargets): void {

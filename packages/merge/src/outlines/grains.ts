@@ -1,5 +1,5 @@
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import { isMapping, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { findField, setField, valueToOutline } from '@colonnade/value/outline';
 import type { LayeredPillarKey } from '../layers.ts';

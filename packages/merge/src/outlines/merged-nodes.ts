@@ -1,5 +1,5 @@
 import { ColonnadeError, ENC_MARKER, isWholeSecret, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import type { Value, ValueObject } from '@colonnade/value';
 import { isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
 import { mergeValues } from '../deep-merge.ts';

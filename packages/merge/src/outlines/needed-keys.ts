@@ -1,5 +1,5 @@
 import { hasOutline, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import type { LayeredPillarKey } from '../layers.ts';
 
 /** Whether any layer of a name has an outline. Names without one bypass the resolver. */

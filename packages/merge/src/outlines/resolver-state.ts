@@ -1,4 +1,4 @@
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import type { Value, ValueObject } from '@colonnade/value';
 import type { LayeredPillarKey } from '../layers.ts';
 import type { ResolvedNode } from './resolved-node.ts';

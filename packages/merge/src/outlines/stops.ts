@@ -1,7 +1,7 @@
 // A stop is a reference of the form `colonnade_stop:MESSAGE`. If a path follows the message, the stop applies only until
 // the minion has a value of its own there.
 import { EXPORT_STOP_PILLAR, isWholeSecret, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { PillarRecord } from '@colonnade/contracts/records';
 import { escapeInvisible } from '@colonnade/value';
 import {
   describeFieldPath,
