@@ -26,7 +26,7 @@ export type { MinionStateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type * from './records/bookkeeping.ts';
 export { type MasterHostStatus, type MasterHosts, parseMasterHosts } from './records/master-hosts.ts';
-export type { EvidenceReportRow, MinionStateRow, RefusedMinion } from './records/minion-states.ts';
+export type { MinionStateRow } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export {
   getDeferredSecretStep,
@@ -36,6 +36,7 @@ export {
 } from './records/proposed-write.ts';
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
+export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';

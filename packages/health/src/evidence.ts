@@ -10,7 +10,7 @@ import type {
 import type {
   ApiTokenRecord,
   EstateStore,
-  EvidenceReportRow,
+  MasterReportRow,
   MinionStateFilter,
   MinionStateRow,
   OutsideServiceRecord,
@@ -79,7 +79,7 @@ export type FleetEvidence = {
   /** The number of each master's minions. */
   sizes: ReadonlyMap<string, number>;
   /** In the order of `masters`. */
-  reports: readonly (EvidenceReportRow | undefined)[];
+  reports: readonly (MasterReportRow | undefined)[];
   counts: NonNullable<HealthReport['minions']>;
   gap: UnknownStatesReason | undefined;
   canMergersReport: boolean;

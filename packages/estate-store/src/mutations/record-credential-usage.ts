@@ -1,12 +1,12 @@
 import type { Clock } from '../records/bookkeeping.ts';
-import { credentialUsageKey, type EvidenceReportRow } from '../records/minion-states.ts';
+import { type CredentialUsageRow, credentialUsageKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 
 type Holder = { master: string } | { service: string };
 
 /** Everything that is known about a token or an enrollment. It replaces the previous evidence. */
 export type CredentialUsageUpdate = Holder & { id: string } & Pick<
-    EvidenceReportRow,
+    CredentialUsageRow,
     'kind' | 'expiresAtMs' | 'usedAtMs'
   >;
 

@@ -1,7 +1,8 @@
 import type { AcceptedMinionKeyPage, MasterStatus } from '@colonnade/contracts';
+import { readReport } from '../reads/reports.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import { type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
-import { masterReportKey } from '../records/minion-states.ts';
+import { masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 import { applySaltKeyReport } from '../rules/minion-keys.ts';
 import { buildInitialMinionState } from '../rules/minion-state.ts';
@@ -50,7 +51,7 @@ async function updateHosts(
 ): Promise<string[]> {
   if ((await rows.getTick('masters', master)) === undefined) return [];
   const id = masterReportKey(master);
-  const existing = await rows.get('reports', id);
+  const existing = await readReport(rows, id);
   const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
   const after = change(parseMasterHosts(row));
   await rows.put('reports', { ...row, hosts: JSON.stringify(after) });

@@ -1,7 +1,9 @@
 import type { MinionGenerationVerdict, MinionRequestOutcome } from '@colonnade/contracts';
 import { loadMinionChangeTickLookup } from '../reads/change-ticks.ts';
+import { readReport, readReports } from '../reads/reports.ts';
 import type { Clock } from '../records/bookkeeping.ts';
-import { GENERATIONS_REPORT_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
+import type { MinionStateRow } from '../records/minion-states.ts';
+import { GENERATIONS_REPORT_KEY, masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 import {
   applyGenerationVerdict,
@@ -81,7 +83,7 @@ async function recordMasters(
     'masters',
     masters.map(({ id }) => id),
   );
-  const stored = await rows.getAll('reports', [...registered].map(masterReportKey));
+  const stored = await readReports(rows, [...registered].map(masterReportKey));
   const changed = masters.flatMap(({ id: master, servedAtMs: atMs }) => {
     if (!registered.has(master)) return [];
     const id = masterReportKey(master);
@@ -98,7 +100,7 @@ async function recordMasters(
 async function recordGenerationEnd(rows: RowStore, { clock: { incarnation }, generation }: MinionEvidence) {
   if (generation?.end === undefined) return;
   const { follows } = generation.end;
-  const last = await rows.get('reports', GENERATIONS_REPORT_KEY);
+  const last = await readReport(rows, GENERATIONS_REPORT_KEY);
   const lastGeneration = (last?.incarnation === incarnation && last.generation) || '';
   if (follows !== undefined && lastGeneration < follows) return;
   await rows.put('reports', { id: GENERATIONS_REPORT_KEY, incarnation, generation: generation.id });

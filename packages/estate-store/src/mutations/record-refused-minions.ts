@@ -1,7 +1,8 @@
 import type { AcceptedMinionKeyPage, MinionRequestOutcome } from '@colonnade/contracts';
 import { compareIdsBytewise, LIMITS } from '@colonnade/contracts/basics';
+import { readReport, readReports } from '../reads/reports.ts';
 import type { Clock } from '../records/bookkeeping.ts';
-import { parseRefusedMinions, type RefusedMinion, refusedMinionsKey } from '../records/minion-states.ts';
+import { parseRefusedMinions, type RefusedMinion, refusedMinionsKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 import { splitMinionKey, toMinionKey } from '../rules/page.ts';
 
@@ -22,7 +23,7 @@ export async function recordRefusedMinions(
   const byMaster = Map.groupBy(unregistered, ({ master }) => master);
   const masters = await rows.filterExistingKeys('masters', [...byMaster.keys()]);
   for (const key of registered) masters.add(splitMinionKey(key).master);
-  const stored = await rows.getAll('reports', [...masters].map(refusedMinionsKey));
+  const stored = await readReports(rows, [...masters].map(refusedMinionsKey));
   const changed = [...masters].flatMap((master) => {
     const before = parseRefusedMinions(stored.get(refusedMinionsKey(master)), incarnation);
     const stillUnregistered = before.filter(({ id }) => !registered.has(toMinionKey({ master, id })));
@@ -40,7 +41,7 @@ export async function syncRefusedMinionsWithKeys(
   { incarnation }: Clock,
 ): Promise<void> {
   const id = refusedMinionsKey(master);
-  const before = parseRefusedMinions(await rows.get('reports', id), incarnation);
+  const before = parseRefusedMinions(await readReport(rows, id), incarnation);
   const after = before.map((minion) => applyPage(minion, page, host));
   if (after.every((minion, index) => minion === before[index])) return;
   const refused = JSON.stringify(after.filter(({ keyHosts }) => keyHosts?.length !== 0));

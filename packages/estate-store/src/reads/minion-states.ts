@@ -1,15 +1,16 @@
 import type { MinionFailureKind, MinionStateName } from '@colonnade/contracts';
+import type { MinionStateRow } from '../records/minion-states.ts';
 import {
   credentialUsageKey,
   GENERATIONS_REPORT_KEY,
-  type MinionStateRow,
   masterReportKey,
   parseRefusedMinions,
   refusedMinionsKey,
-} from '../records/minion-states.ts';
+} from '../records/reports.ts';
 import type { RangeCondition, Where } from '../records/rows.ts';
 import { toMinionKey } from '../rules/page.ts';
 import type { ReadRunner } from './records.ts';
+import { type ReportKey, readReport, readReports } from './reports.ts';
 
 /** The selections that have an index. */
 export type MinionStateFilter =
@@ -24,9 +25,9 @@ export type MinionStateReads = ReturnType<typeof createMinionStateReads>;
 export function createMinionStateReads(read: ReadRunner) {
   const matchIncarnation = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
     row?.incarnation === incarnation ? row : undefined;
-  const getReports = (incarnation: string, keys: readonly string[]) =>
+  const getReports = <K extends ReportKey>(incarnation: string, keys: readonly K[]) =>
     read(async (rows) => {
-      const reports = await rows.getAll('reports', keys);
+      const reports = await readReports(rows, keys);
       return keys.map((key) => matchIncarnation(reports.get(key), incarnation));
     });
   return {
@@ -47,7 +48,7 @@ export function createMinionStateReads(read: ReadRunner) {
     /** Returns the latest failures of a master's unregistered minions. Some may have been registered since. */
     getRefusedMinions: (incarnation: string, master: string) =>
       read(async (rows) =>
-        parseRefusedMinions(await rows.get('reports', refusedMinionsKey(master)), incarnation),
+        parseRefusedMinions(await readReport(rows, refusedMinionsKey(master)), incarnation),
       ),
     /** Returns the evidence about each token or enrollment, in the same order. */
     getCredentials: (incarnation: string, ids: readonly string[]) =>
@@ -56,7 +57,7 @@ export function createMinionStateReads(read: ReadRunner) {
     getReportedGeneration: (incarnation: string) =>
       read(
         async (rows) =>
-          matchIncarnation(await rows.get('reports', GENERATIONS_REPORT_KEY), incarnation)?.generation,
+          matchIncarnation(await readReport(rows, GENERATIONS_REPORT_KEY), incarnation)?.generation,
       ),
   };
 }

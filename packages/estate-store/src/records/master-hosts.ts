@@ -1,5 +1,5 @@
 import type { LockoutCause, StatusSummary } from '@colonnade/contracts';
-import type { EvidenceReportRow } from './minion-states.ts';
+import type { MasterReportRow } from './reports.ts';
 
 /** The last verified report from one of the hosts that share a master's registration. */
 export type MasterHostStatus = {
@@ -19,6 +19,6 @@ export type MasterHosts = {
   lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
 };
 
-export function parseMasterHosts(report: EvidenceReportRow | undefined): MasterHosts {
+export function parseMasterHosts(report: MasterReportRow | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
 }

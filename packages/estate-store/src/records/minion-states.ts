@@ -1,4 +1,4 @@
-import type { CredentialKind, MinionFailureKind, MinionStateName } from '@colonnade/contracts';
+import type { MinionFailureKind, MinionStateName } from '@colonnade/contracts';
 
 /**
  * The known state of a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
@@ -41,46 +41,3 @@ export type MinionStateRow = {
   goneAtMs?: number;
   rekeyedAtMs?: number;
 };
-
-/** When a source last reported. Like `MinionStateRow`, this is evidence. */
-export type EvidenceReportRow = {
-  /** `master:ID`, `refused:MASTER`, `credential:ID` or `generations`. */
-  id: string;
-  incarnation: string;
-  /** For a master: when it was first seen, and when it last got a pillar. */
-  seenAtMs?: number;
-  servedAtMs?: number;
-  /** For a master: `MasterHosts` as JSON. */
-  hosts?: string;
-  /** For `generations`: the last one up to which no report is missing. */
-  generation?: string;
-  /** For `refused:`, a list of `RefusedMinion` as JSON, newest first. */
-  refused?: string;
-  /** For `credential:`, which describes a token or an enrollment. An enrollment that was used is an `identity`. */
-  kind?: CredentialKind;
-  expiresAtMs?: number;
-  usedAtMs?: number;
-};
-
-/** An unregistered minion whose requests have failed from `sinceMs` to `atMs`, with the last cause. */
-export type RefusedMinion = {
-  id: string;
-  code: string;
-  reason: string;
-  sinceMs: number;
-  atMs: number;
-  /** The hosts that list its Salt key, once any has. */
-  keyHosts?: readonly string[];
-};
-
-export function parseRefusedMinions(
-  row: EvidenceReportRow | undefined,
-  incarnation: string,
-): RefusedMinion[] {
-  return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];
-}
-
-export const GENERATIONS_REPORT_KEY = 'generations';
-export const masterReportKey = (master: string): string => `master:${master}`;
-export const refusedMinionsKey = (master: string): string => `refused:${master}`;
-export const credentialUsageKey = (id: string): string => `credential:${id}`;

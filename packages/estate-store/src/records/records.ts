@@ -14,8 +14,9 @@ import type {
 } from '@colonnade/contracts/records';
 import type { Value } from '@colonnade/value';
 import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteRow } from './bookkeeping.ts';
-import type { EvidenceReportRow, MinionStateRow } from './minion-states.ts';
+import type { MinionStateRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
+import type { EvidenceReportRow } from './reports.ts';
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
@@ -199,6 +200,8 @@ export type FieldKind =
   | ('text' | 'number' | 'count' | 'flag' | 'time')
   | ('list' | 'plain' | 'minions' | 'json' | 'value');
 type Field = FieldKind | `${FieldKind}?` | `${FieldKind}??`;
+/** Unlike `keyof`, includes the fields that only some members of a union have. */
+type FieldName<Row> = Row extends unknown ? keyof Row : never;
 
 const writeFields = {
   createdBy: 'text',
@@ -371,7 +374,7 @@ const TABLES = {
     purged: 'flag',
   },
   leases: { name: 'text', holder: 'text', fence: 'count', expiresAtMs: 'time' },
-} as const satisfies { readonly [T in Table]: { readonly [F in keyof Required<RowByTable[T]>]: Field } };
+} as const satisfies { readonly [T in Table]: { readonly [F in FieldName<RowByTable[T]>]: Field } };
 
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
 type JsonFieldNames<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];

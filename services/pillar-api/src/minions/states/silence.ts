@@ -1,4 +1,4 @@
-import { type EstateStore, type EvidenceReportRow, parseMasterHosts } from '@colonnade/estate-store';
+import { type EstateStore, type MasterReportRow, parseMasterHosts } from '@colonnade/estate-store';
 import { MASTER_REPORTS_PROBLEM } from '@colonnade/health';
 import { readClock } from './record.ts';
 
@@ -13,7 +13,7 @@ const REFUSAL_BACKOFF_MS = 3_600_000;
 
 /** Returns when a master was last heard, if it used to report but now neither reports nor receives pillars. */
 export function findMasterSilentSinceMs(
-  report: EvidenceReportRow | undefined,
+  report: MasterReportRow | undefined,
   nowMs: number,
 ): number | undefined {
   const { hosts } = parseMasterHosts(report);
@@ -23,7 +23,7 @@ export function findMasterSilentSinceMs(
 }
 
 /** Returns the time of a master's last report or pillar, or else when Colonnade began to wait for one. */
-export function getLastMasterContactMs(report: EvidenceReportRow | undefined): number {
+export function getLastMasterContactMs(report: MasterReportRow | undefined): number {
   return Math.max(report?.servedAtMs ?? report?.seenAtMs ?? 0, parseMasterHosts(report).hosts[0]?.atMs ?? 0);
 }
 
@@ -56,7 +56,7 @@ export function createMasterSilenceTracker({ store }: { store: EstateStore }) {
   };
 }
 
-function findSilenceChange(master: string, report: EvidenceReportRow | undefined, nowMs: number) {
+function findSilenceChange(master: string, report: MasterReportRow | undefined, nowMs: number) {
   const silentBeforeMs = nowMs - silentMs;
   // Counting from the master's last sign of life keeps the hosts of one that is entirely silent.
   const forgetBeforeMs = Math.min(getLastMasterContactMs(report), nowMs) - forgottenMs;

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
 import {
-  type EvidenceReportRow,
   findUnservedGeneration,
+  type MasterReportRow,
   type MinionFilter,
   type MinionRecord,
   type MinionStateRow,
@@ -65,7 +65,7 @@ export async function addMinionStatus(
 }
 
 /** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
-function getMasterActivity(report: EvidenceReportRow | undefined, silenceS: number) {
+function getMasterActivity(report: MasterReportRow | undefined, silenceS: number) {
   if (report === undefined) return undefined;
   const nowMs = Date.now();
   const lastContactMs = getLastMasterContactMs(report);
