@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore } from '@colonnade/estate-store';
+import { createEstateDateStore, createExpectedServiceStore, type EstateStore } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { fromPlain } from '@colonnade/value';
 
@@ -63,6 +63,24 @@ export function testOutbox(create: h.CreateHarness): void {
       await store.dropOutbox({ tick: 9, index: 9 }, lease);
       assert.deepEqual(await readPositions(store), []);
       assert.equal((await h.takeSnapshot(store)).clock.tick, 3, 'the relay does not move the clock');
+    });
+  });
+
+  test('the last date and the expected services use the same leases as in 0.6.0', async () => {
+    await h.withStore(create, async (store) => {
+      const dates = createEstateDateStore(store);
+      await store.acquireLease('last-date', 'first', TTL_MS);
+      assert.equal(await dates.read(), 'first');
+      await dates.write('second');
+      assert.equal((await store.getLease('last-date'))?.holder, 'second');
+
+      const services = createExpectedServiceStore(store);
+      assert.equal(await services.has('hook-runner'), false);
+      await services.add('hook-runner');
+      assert.equal((await store.getLease('expect-hook-runner'))?.holder, 'health');
+      assert.equal(await services.has('hook-runner'), true);
+      await services.delete('hook-runner');
+      assert.equal(await services.has('hook-runner'), false);
     });
   });
 

@@ -1,6 +1,11 @@
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, createBusFitnessChecks, type RunningBusService } from '@colonnade/bus';
-import { type EstateStore, findSqliteVersionProblem, openEstateStore } from '@colonnade/estate-store';
+import {
+  createEstateDateStore,
+  type EstateStore,
+  findSqliteVersionProblem,
+  openEstateStore,
+} from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKmsPublicKeyCache, isBootstrapRetired } from '@colonnade/identity';
 import {
@@ -18,7 +23,6 @@ import { checkCaFile, checkKeyPair, monitorFileValidity } from '@colonnade/servi
 import { loadOidcVerifier } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
-import { createEstateDateStore } from '../estate/date-store.ts';
 import { withWriteHealthTracking } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';

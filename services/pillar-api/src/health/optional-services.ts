@@ -1,15 +1,9 @@
-// An optional service is expected once it has answered. That is stored as a lease that practically never expires, so it
-// survives restarts without changing the estate's clock, and a restore clears it.
+// An optional service is expected once it has answered. That survives restarts, but a restore clears it.
 import { ColonnadeError, OPTIONAL_SERVICES } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import { createExpectedServiceStore, type EstateStore } from '@colonnade/estate-store';
 
 type Store = Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>;
 type RunningServices = readonly { name: string }[];
-
-const HOLDER = 'health';
-const CENTURY_MS = 100 * 365 * 86_400_000;
-
-const toLeaseName = (service: string) => `expect-${service}`;
 
 /**
  * Remembers the optional services that are running, and lists all that are expected.
@@ -19,11 +13,12 @@ export async function trackExpectedOptionalServices(
   store: Store,
   running: RunningServices,
 ): Promise<string[]> {
+  const knownServices = createExpectedServiceStore(store);
   const expected: string[] = [];
   for (const service of OPTIONAL_SERVICES) {
-    const isKnown = ((await store.getLease(toLeaseName(service)))?.expiresAtMs ?? 0) > Date.now();
+    const isKnown = await knownServices.has(service);
     const isRunning = running.some(({ name }) => name === service);
-    if (isRunning && !isKnown) await store.acquireLease(toLeaseName(service), HOLDER, CENTURY_MS);
+    if (isRunning && !isKnown) await knownServices.add(service);
     if (isRunning || isKnown) expected.push(service);
   }
   return expected;
@@ -45,5 +40,5 @@ export async function forgetService(
       'conflict',
       `${service} is still running. Stop it first, or health will expect it again`,
     );
-  await store.releaseLease(toLeaseName(service), HOLDER);
+  await createExpectedServiceStore(store).delete(service);
 }
