@@ -16,6 +16,7 @@ import { checkPython } from './checks/python.ts';
 import { checkReadmes } from './checks/readmes.ts';
 import { checkTestsRun } from './checks/tests-run.ts';
 import { listTrackedFiles } from './checks/tracked-files.ts';
+import { EXPORT_MARKERS_FILE, renderExportMarkers } from './export-markers.ts';
 import { GENERATED_LISTS } from './lists.ts';
 import { REFERENCE_PAGES } from './reference/pages.ts';
 import { findVersionCopies } from './version-copies.ts';
@@ -49,6 +50,10 @@ const checks: Check[] = [
     run: () => checkGeneratedFiles(root, GENERATED_LISTS),
   },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
+  {
+    name: "the export's markers",
+    run: () => checkGeneratedFiles(root, { [EXPORT_MARKERS_FILE]: renderExportMarkers }),
+  },
   { name: 'the reference pages', run: () => checkGeneratedFiles(root, REFERENCE_PAGES) },
   {
     name: 'the copies of the version',

@@ -3,6 +3,7 @@ import {
   formatFileScope,
   MERGE_OPTIONS_PILLAR,
   matchesGlob,
+  PLAIN_PATHS_PILLAR,
 } from '@colonnade/contracts';
 import { type FolderSettings, SETTINGS_FILE } from '@colonnade/estate-files';
 import type { Value } from '@colonnade/value';
@@ -47,7 +48,7 @@ export function withExportedNotSecretPaths(
   records: readonly EstateFileRecord[],
 ): FolderSettings | undefined {
   const globs = records.flatMap((record) => {
-    if (record.kind !== 'pillar' || record.name !== 'colonnade_plain' || !Array.isArray(record.form))
+    if (record.kind !== 'pillar' || record.name !== PLAIN_PATHS_PILLAR || !Array.isArray(record.form))
       return [];
     return record.scope.kind === 'collection' && record.scope.id.endsWith('.00-plain')
       ? record.form.map(String)

@@ -1,17 +1,20 @@
 // The part of `minion add --like` that deals with the stops of an export.
 import type { TypedApiClient } from '@colonnade/api-client';
-import { EXPORT_STOP_PILLAR, isExportStopPillarName } from '@colonnade/contracts';
+import {
+  EXPORT_STOP_PILLAR,
+  FILE_COLLECTION_INFIX,
+  isExportStopPillarName,
+  SINGLE_HOST_SUFFIX,
+  TOP_FILE_LABEL,
+} from '@colonnade/contracts';
 import {
   type MinionToCopy,
   type PillarSearchItem,
   readPillarsInheritedFromCollections,
 } from './model-minion.ts';
 
-/** How the export ends the name of a collection that holds a single host's file. */
-const SINGLE_HOST_SUFFIX = ' (one host)';
-
 /** The collections of one file share its number, as in `MASTER.sls.02-app.stage-dev`. */
-const FILE_PREFIX = /^.*?\.sls\.\d+-/u;
+const FILE_PREFIX = new RegExp(`^.*?${FILE_COLLECTION_INFIX.replaceAll('.', '\\.')}\\d+-`, 'u');
 
 type Minion = {
   id: string;
@@ -131,7 +134,9 @@ const filesByModel = new WeakMap<MinionToCopy, { fileCollections: string[]; pill
 
 async function readFileCollections(api: TypedApiClient, model: MinionToCopy) {
   const fileCollections: string[] = [];
-  for (const id of model.byRule.filter((collectionId) => collectionId.startsWith(`${model.master}.sls.`)))
+  for (const id of model.byRule.filter((collectionId) =>
+    collectionId.startsWith(model.master + FILE_COLLECTION_INFIX),
+  ))
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(SINGLE_HOST_SUFFIX))
       fileCollections.push(id);
   const { pillars } = await readPillarsInheritedFromCollections(api, fileCollections);
@@ -150,7 +155,8 @@ async function findLiftingCollections(
   const liftingCollections = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);
-  if (stop !== `${EXPORT_STOP_PILLAR}/top` || liftingCollections.length === 0) return liftingCollections;
+  if (stop !== `${EXPORT_STOP_PILLAR}/${TOP_FILE_LABEL}` || liftingCollections.length === 0)
+    return liftingCollections;
   const presentFiles = new Set(minion.rule_collections?.map(getFilePrefix));
   return fileCollections.filter((id) => !presentFiles.has(getFilePrefix(id)));
 }

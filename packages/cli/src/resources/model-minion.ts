@@ -2,6 +2,7 @@ import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import {
   ColonnadeError,
   collectionEnv,
+  FILE_COLLECTION_INFIX,
   isExportStopPillarName,
   LIMITS,
   minionEnv,
@@ -33,7 +34,7 @@ export async function readMinionToCopy(api: TypedApiClient, master: string, id: 
   const hasStops = await readHasStops(api, master);
   const legacyCollections = hasStops
     ? []
-    : collections.filter((collectionId) => collectionId.startsWith(`${master}.sls.`));
+    : collections.filter((collectionId) => collectionId.startsWith(master + FILE_COLLECTION_INFIX));
   const caveats = [
     [
       `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,

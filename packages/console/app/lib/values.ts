@@ -1,4 +1,5 @@
 import type { ExplainedField } from '@colonnade/contracts';
+import { EXPORT_STOP_PILLAR } from '@colonnade/contracts/export-markers';
 import {
   escapeInvisible,
   orderedEntries,
@@ -42,7 +43,7 @@ export function isWholeSecret({ is_secret, outline, fields }: ValueHolder): bool
 export function isExportStopMarker(marker: Value | undefined): boolean {
   return (
     getMarkerTag(marker) === '!ref' &&
-    String(getMarkerContent(marker as ValueObject)).startsWith('colonnade_stop:')
+    String(getMarkerContent(marker as ValueObject)).startsWith(`${EXPORT_STOP_PILLAR}:`)
   );
 }
 

@@ -1,7 +1,12 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
 // minion joins those by itself, so somebody has to be told. An export with stops knows exactly who is affected, so
 // this file covers only the older ones.
-import { ColonnadeError, formatQuantity, STOPS_COLLECTION_SUFFIX } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  formatQuantity,
+  STOPS_COLLECTION_SUFFIX,
+  UNPROVED_SUFFIX,
+} from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { coalesceCalls } from '@colonnade/service-kit';
 import { memoizeByCollections } from '../estate/collection-index.ts';
@@ -14,8 +19,6 @@ import { AUTO_REGISTRATION_AUTHOR } from './register-minion.ts';
 type Store = Estate['store'];
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
-/** How `colonnade.export` ends the names of these collections. */
-const UNPROVED_SUFFIX = ' (not proved)';
 const UNPLACED_PHRASE = 'none of the collections that the export could not write rules for';
 
 export const findMastersWithExportStops = memoizeByCollections((collections) =>

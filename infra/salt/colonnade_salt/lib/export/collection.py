@@ -2,12 +2,10 @@
 
 import dataclasses
 
-# Colonnade tells administrators about new minions that are in no collection whose name ends like this.
-NOT_PROVED = " (not proved)"
-# `minion add --like` leaves out the collections whose names end like this.
-OF_ONE_HOST = " (one host)"
-# The name that a stop refers to, and the value of the hidden pillar that lifts one.
-STOP, LIFT = "colonnade_stop", True
+from .markers import STOP
+
+# The value of the hidden pillar that lifts a stop.
+LIFT = True
 
 
 def stop_name(label: str) -> str:

@@ -7,9 +7,10 @@ from ..api import ApiError, call_api
 from ..fleet import counted
 from ..outline import read_key
 from .collection import LIFT, stop_name
+from .markers import FILE_INFIX, MERGE_OPTIONS, STOPS_SUFFIX
 from .naming import Names
-from .plan import MERGE_OPTIONS, MERGE_TITLE
-from .stops import MARKER, TITLES
+from .plan import MERGE_TITLE
+from .stops import TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
 
@@ -41,7 +42,7 @@ class Earlier:
                     members.setdefault(one, set()).add(minion["id"])
         merging = f"{master}.00-merge"
         own = {f"{master}.00-shared", merging, *self.collections}
-        losing = _members_of_losing(minions, pillars_of_files, own, f"{master}.sls.")
+        losing = _members_of_losing(minions, pillars_of_files, own, master + FILE_INFIX)
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
         stops = [place for place in pillars if place[1].startswith(stop_name("")) and place[0][1] not in losing]
         self._stops = {place: pillars.pop(place) for place in stops}
@@ -50,7 +51,7 @@ class Earlier:
         options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}
         is_current = found.get(merging, {}).get("name") == MERGE_TITLE
         self.names.is_outdated = bool(self.collections or merging in found) and not (is_current or restructure)
-        marker = found.get(f"{master}.{MARKER}", {})
+        marker = found.get(master + STOPS_SUFFIX, {})
         self.names.has_stops = bool(restructure or marker or not (self.collections or merging in found))
         self.had_stops = bool(marker)
         self.is_partial = marker.get("name") == TITLES[True]

@@ -6,6 +6,7 @@ import itertools
 import re
 from collections.abc import Sequence
 
+from .markers import FILE_INFIX
 from .rules import rule_to_store
 from .values import host_of, slug, text_of
 
@@ -37,7 +38,7 @@ class Names:
 
     def of_file(self, master: str, label: str) -> list[str]:
         """The earlier collections of an SLS that must be kept, in the order in which they apply."""
-        pattern = re.compile(rf"{re.escape(master)}\.sls\.(\d+-)?{re.escape(slug(label, '.', 48))}(\..+)?")
+        pattern = re.compile(rf"{re.escape(master + FILE_INFIX)}(\d+-)?{re.escape(slug(label, '.', 48))}(\..+)?")
         found = (match for one in sorted(self.rules) if self.must_keep(one) and (match := pattern.fullmatch(one)))
         # A variant can have the same id as a file in a folder with this name.
         title = f"{label}, "[:MAX_TITLE].rstrip()

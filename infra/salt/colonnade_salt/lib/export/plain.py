@@ -3,11 +3,9 @@
 from collections.abc import Iterable
 
 from ..outline import write_path
+from .markers import PLAIN_PATHS
 from .secret_fields import Pillar
 from .stored import search_all
-
-# `pull` and `plan` read this pillar too, in packages/cli/src/files/suspected-secrets.ts.
-_PILLAR = "colonnade_plain"
 
 
 def find_random(pillars: Iterable[Pillar]) -> list[str]:
@@ -17,7 +15,7 @@ def find_random(pillars: Iterable[Pillar]) -> list[str]:
 
 def remembered_plain(options: dict, token: str) -> list[str]:
     """The globs that this master's earlier exports were given in ``plain=``. Raises ``ApiError``."""
-    found = search_all(options, token, {"tgt_type": "collection", "name": _PILLAR})
+    found = search_all(options, token, {"tgt_type": "collection", "name": PLAIN_PATHS})
     lists = (one.get("value") for one in found if one["tgt_id"] == _collection_of(options["master"]))
     return [str(glob) for globs in lists if isinstance(globs, list) for glob in globs]
 
@@ -27,7 +25,7 @@ def plain_records(master: str, globs: list[str]) -> list[dict]:
     collection = _collection_of(master)
     records = [
         {"kind": "collection", "id": collection, "name": "Values that are not secret"},
-        {"kind": "pillar", "tgt_type": "collection", "collection_id": collection, "name": _PILLAR, "value": globs},
+        {"kind": "pillar", "tgt_type": "collection", "collection_id": collection, "name": PLAIN_PATHS, "value": globs},
     ]
     return records if globs else []
 

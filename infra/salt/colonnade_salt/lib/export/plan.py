@@ -13,10 +13,11 @@ import re
 from ..outline import is_marker, write_key
 from . import rules
 from .carried import carry_over, is_same_shape, kept, selected
-from .collection import LIFT, NOT_PROVED, OF_ONE_HOST, Collection, stop_name
+from .collection import LIFT, Collection, stop_name
 from .combinations import Combination
 from .facts import filled, generalise, without_placeholders
 from .layers import Layer
+from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, OF_ONE_HOST
 from .naming import MAX_ID, MAX_TITLE, Names
 from .numbering import find_numbers, number
 from .sharing import Share, with_base, with_default
@@ -34,7 +35,6 @@ from .values import (
     without,
 )
 
-MERGE_OPTIONS = "colonnade_merge"
 # Releases up to 0.4 gave the collection of the merge options another name, which is how their estates are recognized.
 MERGE_TITLE = "Merge strategies"
 # Colonnade allows 64 collections for a minion. The rest is reserved for later additions.
@@ -77,7 +77,7 @@ class Plan:
 
     def add_layers(self, layers, is_top_proved=True):
         """Make the collections of the files, and complete each minion's pillar. A file keeps its earlier id."""
-        prefix, slugs = f"{self.master}.sls.", {layer: slug(layer.label, ".", 48) for layer in layers}
+        prefix, slugs = self.master + FILE_INFIX, {layer: slug(layer.label, ".", 48) for layer in layers}
         earlier_ids = [one for one, rule in self._names.rules.items() if rule]
         earlier = find_numbers(set(slugs.values()), [one.removeprefix(prefix) for one in earlier_ids])
         ruled = {one: text for one, text in slugs.items() if not one.is_own and (one.rule or text in earlier)}

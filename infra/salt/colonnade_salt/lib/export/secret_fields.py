@@ -4,7 +4,7 @@ import shlex
 
 from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
-from .plan import MERGE_OPTIONS
+from .markers import MERGE_OPTIONS
 from .secrecy import CONTAINS_SECRET
 from .secret_guess import looks_random, looks_secret, readable
 from .stored import scope_of

@@ -10,17 +10,18 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import rules
-from .collection import LIFT, NOT_PROVED, STOP, Collection, stop_name
+from .collection import LIFT, Collection, stop_name
 from .combinations import Combinations
 from .crowding import LIMIT, ROOM
 from .estate import Estate
 from .layers import Layer
+from .markers import FILE_INFIX, NOT_PROVED, STOP, STOPS_SUFFIX, TOP_LABEL
 from .naming import Names
 from .plan import MAX_COLLECTIONS, Plan
 from .values import slug
 
-# Colonnade recognizes an export that has stops by this empty collection, whose name remembers ``partial``.
-MARKER, TITLES = "00-stops", {False: "Stops", True: "Stops (off)"}
+# Colonnade recognizes an export that has stops by an empty collection, whose name remembers ``partial``.
+TITLES = {False: "Stops", True: "Stops (off)"}
 _TOP = "top.sls"
 
 
@@ -42,7 +43,7 @@ class Stops:
 
     def add(self, layers: list[Layer], top_proof: dict[str, Any]) -> None:
         if "doubt" in top_proof:
-            self._stop_unplaced(_TOP, "top", None, [self._placed()])
+            self._stop_unplaced(_TOP, TOP_LABEL, None, [self._placed()])
         elif "followed" in top_proof:
             self._follow_top(top_proof["followed"])
         else:
@@ -82,7 +83,7 @@ class Stops:
 
     def _stop_unless(self, label: str, message: str, spared: list[str], *conditions: dict[str, Any]) -> None:
         """Stop every minion, and lift the stop in a collection that sorts after those of the files."""
-        master, name = self._plan.master, f"{stop_name('top')}/{label}"
+        master, name = self._plan.master, f"{stop_name(TOP_LABEL)}/{label}"
         # Today's minions keep their files even if two more collections don't fit.
         spared = [*spared, *(minion for minion in self._plan.own if len(self._plan.joined(minion)) + 2 > ROOM)]
         others = [{"not": rules.one_of("minion_id", sorted(spared))}] if spared else []
@@ -93,7 +94,7 @@ class Stops:
 
     def base_of(self, layer: Layer) -> Collection:
         """Return the collection that lists all members of a frozen file."""
-        wanted = f"{self._plan.master}.sls.{slug(layer.label, '.', 48)}"
+        wanted = f"{self._plan.master}{FILE_INFIX}{slug(layer.label, '.', 48)}"
         found: list[Collection] = self._plan.of_file[layer.file]
         if base := next((one for one in found if re.fullmatch(rf"{re.escape(wanted)}(-\d+)?", one.id)), None):
             return base
@@ -104,7 +105,7 @@ class Stops:
     def records(self) -> Iterator[dict[str, Any]]:
         """With ``partial``, the stops are hidden, so they fail nothing, but ``health`` still names their minions."""
         master, is_partial = self._plan.master, self._is_partial
-        yield {"kind": "collection", "id": f"{master}.{MARKER}", "name": TITLES[is_partial], "rule": None}
+        yield {"kind": "collection", "id": master + STOPS_SUFFIX, "name": TITLES[is_partial], "rule": None}
         for one in self._plan.collections.values():
             for name, outline in one.stops.items():
                 content = {"name": name, "outline": outline, "hidden": is_partial or outline is LIFT}
@@ -118,7 +119,7 @@ class Stops:
 
     def _placed(self) -> Collection:
         """Return the collection of the minions that are known to have all their files. It keeps a user's rule."""
-        wanted = f"{self._plan.master}.sls.top"
+        wanted = f"{self._plan.master}{FILE_INFIX}top"
         if wanted not in self._plan.collections:
             rule = self._names.rules[wanted] if self._names.must_keep(wanted) else None
             one = self._plan.add(wanted, f"top{NOT_PROVED}", self._plan.own, rule)
@@ -151,10 +152,10 @@ class Stops:
 
     def _follow_top(self, followed: Combinations) -> None:
         for one in followed.found if followed.grains else ():
-            wanted = self._names.of_variant(f"{self._plan.master}.sls.top", [one.label])
+            wanted = self._names.of_variant(f"{self._plan.master}{FILE_INFIX}top", [one.label])
             rule = rules.for_master(self._plan.master, *one.conditions)
-            self._plan.add(wanted, f"top, {one.label}", one.members, rule).stops[stop_name("top")] = LIFT
-        self._stop_others(_TOP, "top", None, followed)
+            self._plan.add(wanted, f"top, {one.label}", one.members, rule).stops[stop_name(TOP_LABEL)] = LIFT
+        self._stop_others(_TOP, TOP_LABEL, None, followed)
 
     def _stop_others(self, file: str, label: str, target: dict[str, Any] | None, followed: Combinations) -> None:
         if followed.grains:
@@ -167,15 +168,15 @@ class Stops:
         """A top file that fails for every new id, as it does without a host's file, only needs that host placed."""
         by_id = [one for one in failures if not rules.grains_in(rules.for_master("", *one))]
         if not by_id or len(self._plan.own) > rules.MOST_LISTED:
-            return self._stop_failures(_TOP, "top", None, failures, [])
+            return self._stop_failures(_TOP, TOP_LABEL, None, failures, [])
         rule = rules.for_master(self._plan.master, rules.one_of("minion_id", sorted(self._plan.own)))
-        known = self._plan.add(f"{self._plan.master}.sls.top.known", "top, known ids", self._plan.own, rule)
-        known.stops[stop_name("top")] = LIFT
+        known = self._plan.add(f"{self._plan.master}{FILE_INFIX}top.known", "top, known ids", self._plan.own, rule)
+        known.stops[stop_name(TOP_LABEL)] = LIFT
         for conditions in by_id:
             why = f"{_TOP} fails in Salt for this id. Run {self._like}, or add the host to the files and export again"
-            self._collection("top", *conditions).stops[stop_name("top")] = stop_of(why)
+            self._collection(TOP_LABEL, *conditions).stops[stop_name(TOP_LABEL)] = stop_of(why)
         self.lines.append(f"{_TOP}: fails in Salt for new ids")
-        return self._stop_failures(_TOP, "top", None, [one for one in failures if one not in by_id], [])
+        return self._stop_failures(_TOP, TOP_LABEL, None, [one for one in failures if one not in by_id], [])
 
     def _stop_missing(self, layer: Layer) -> None:
         one = self._collection(f"{layer.label}.fails", layer.target)

@@ -5,7 +5,8 @@ from collections.abc import Callable
 from ..api import ApiError
 from .collection import LIFT, stop_name
 from .facts import grains_used
-from .plan import MERGE_OPTIONS, Plan
+from .markers import MERGE_OPTIONS
+from .plan import Plan
 from .rules import LENGTH, operators_in, rule_to_store
 from .values import REMOVE, leaves
 
